@@ -49,7 +49,7 @@ public final class Main {
      */
     static CommandLine commandLine(String... args) {
         var commandLine = new CommandLine(new Main()).setCaseInsensitiveEnumValuesAllowed(true);
-        commands(args).forEach(commandLine::addSubcommand);
+        selectCommands(args).forEach(commandLine::addSubcommand);
         return withVersion(commandLine);
     }
 
@@ -57,7 +57,7 @@ public final class Main {
      * Returns only the selected command, or all commands if none is selected. Building the parsers
      * for all commands takes longer than running a typical command.
      */
-    private static List<Object> commands(String[] args) {
+    private static List<Object> selectCommands(String[] args) {
         var allCommands = new ArrayList<>(List.of(new LabCommand(), new Demo(), new NodeCommand()));
         allCommands.add(new DoctorCommand());
         allCommands.add(new InitCommand());

@@ -33,7 +33,7 @@ public final class Pages {
             """;
 
     /** Completes the names of VMs, snapshots, servers and images by querying the cluster. */
-    static final String NAME_COMPLETION =
+    static final String NAME_COMPLETION_SCRIPT =
             """
 
             _complete_belay_names() {
@@ -66,7 +66,7 @@ public final class Pages {
         var commandLine = Main.commandLine();
         Files.writeString(
                 directory.resolve("belay.bash"),
-                AutoComplete.bash("belay", commandLine) + NAME_COMPLETION);
+                AutoComplete.bash("belay", commandLine) + NAME_COMPLETION_SCRIPT);
         Files.writeString(directory.resolve("belay.1"), manPage(commandLine));
     }
 

@@ -25,7 +25,7 @@ class CompletionTest {
             esac
             """;
 
-    private static final String COMPLETION_SCRIPT =
+    private static final String PRINT_COMPLETIONS =
             """
             COMP_WORDS=(./belay $1 "$2")
             COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
@@ -50,7 +50,7 @@ class CompletionTest {
                 new ProcessBuilder(
                                 "bash",
                                 "-c",
-                                Pages.NAME_COMPLETION + COMPLETION_SCRIPT,
+                                Pages.NAME_COMPLETION_SCRIPT + PRINT_COMPLETIONS,
                                 "bash",
                                 command,
                                 prefix)

@@ -27,7 +27,7 @@ class SetupScriptsTest {
     }
 
     @Test
-    void usesFirstWorkingMirrorOnCloudImageWithoutPackageLists() throws IOException {
+    void usesFirstWorkingMirrorFromCloudImageMirrorList() throws IOException {
         assertThat(
                         run(
                                 """
@@ -56,12 +56,12 @@ class SetupScriptsTest {
     }
 
     @Test
-    void suggestsMirrorVariableWhenNoMirrorWorks() throws IOException {
+    void suggestsEnvironmentVariableWhenNoMirrorWorks() throws IOException {
         assertThat(run("rm -r debian; ! (debian_mirror)")).contains("BELAY_DEBIAN_MIRROR");
     }
 
     @Test
-    void refreshFetchesSecurityFixAndKeepsOldCopy() throws IOException {
+    void refreshFetchesWireGuardSecurityFixAndKeepsOldVersion() throws IOException {
         assertThat(
                         run(
                                 """
@@ -170,9 +170,9 @@ class SetupScriptsTest {
      * stripped from all paths in the output.
      */
     private String run(String script) throws IOException {
-        var fixture = Path.of("src/test/resources/local-archives.sh").toAbsolutePath();
+        var helperScript = Path.of("src/test/resources/local-archives.sh").toAbsolutePath();
         var process =
-                new ProcessBuilder("bash", "-c", ". \"$0\"\n" + script, fixture.toString())
+                new ProcessBuilder("bash", "-c", ". \"$0\"\n" + script, helperScript.toString())
                         .directory(dir.toFile())
                         .redirectErrorStream(true)
                         .start();

@@ -16,7 +16,7 @@ class DiskWriteClientTest {
     @Test
     void acceptsFileThatContainsEachLineExactlyOnce() {
         acknowledge(1, 2, 3);
-        assertThat(ledger.compare(3, sha256("line 1\nline 2\nline 3\n")))
+        assertThat(ledger.compareWithFile(3, sha256("line 1\nline 2\nline 3\n")))
                 .isEqualTo(new LineCounts(3, 0, 0));
     }
 
@@ -24,29 +24,29 @@ class DiskWriteClientTest {
     void acceptsFileWithOrWithoutUnacknowledgedLine() {
         acknowledge(1);
         ledger.nextLine();
-        assertThat(ledger.compare(1, sha256("line 1\n"))).isEqualTo(new LineCounts(1, 0, 0));
-        assertThat(ledger.compare(2, sha256("line 1\nline 2\n")))
+        assertThat(ledger.compareWithFile(1, sha256("line 1\n"))).isEqualTo(new LineCounts(1, 0, 0));
+        assertThat(ledger.compareWithFile(2, sha256("line 1\nline 2\n")))
                 .isEqualTo(new LineCounts(1, 0, 0));
-        assertThat(ledger.compare(2, sha256("line 1\nline 1\n")).lost()).isEqualTo(1);
+        assertThat(ledger.compareWithFile(2, sha256("line 1\nline 1\n")).lost()).isEqualTo(1);
     }
 
     @Test
     void countsMissingLinesAsLost() {
         acknowledge(1, 2, 3);
-        assertThat(ledger.compare(1, sha256("line 1\n"))).isEqualTo(new LineCounts(3, 2, 0));
+        assertThat(ledger.compareWithFile(1, sha256("line 1\n"))).isEqualTo(new LineCounts(3, 2, 0));
     }
 
     @Test
     void countsExtraLineAsDuplicate() {
         acknowledge(1, 2);
-        assertThat(ledger.compare(3, sha256("line 1\nline 2\nline 2\n")))
+        assertThat(ledger.compareWithFile(3, sha256("line 1\nline 2\nline 2\n")))
                 .isEqualTo(new LineCounts(2, 0, 1));
     }
 
     @Test
     void countsChecksumMismatchAsLoss() {
         acknowledge(1, 2);
-        assertThat(ledger.compare(2, sha256("line 2\nline 2\n")))
+        assertThat(ledger.compareWithFile(2, sha256("line 2\nline 2\n")))
                 .isEqualTo(new LineCounts(2, 1, 0));
     }
 
@@ -54,7 +54,7 @@ class DiskWriteClientTest {
     void detectsErrorsFromAcknowledgedLineNumbers() {
         acknowledge(1, 3, 2);
         assertThat(ledger.lineCounts()).isEqualTo(new LineCounts(3, 2, 1));
-        assertThat(ledger.compare(2, "")).isEqualTo(new LineCounts(3, 2, 1));
+        assertThat(ledger.compareWithFile(2, "")).isEqualTo(new LineCounts(3, 2, 1));
     }
 
     private void acknowledge(long... lineNumbers) {

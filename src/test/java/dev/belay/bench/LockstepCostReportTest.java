@@ -2,7 +2,7 @@ package dev.belay.bench;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.bench.GuestLoadGenerator.Output;
+import dev.belay.bench.GuestLoadGenerator.ReplyKind;
 import dev.belay.bench.LockstepCostReport.Row;
 import dev.belay.bench.LockstepCostReport.Sample;
 import java.util.Collections;
@@ -14,7 +14,7 @@ class LockstepCostReportTest {
     void showsStandaloneAndLockstepResultsWithRatio() {
         var row =
                 new Row(
-                        Output.DIVERGING,
+                        ReplyKind.DIVERGING,
                         "100 ms",
                         sample(2, 400),
                         sample(50, 100),
@@ -28,12 +28,12 @@ class LockstepCostReportTest {
     }
 
     @Test
-    void mergesRunsWithSameIntervalAndOutput() {
+    void mergesRunsWithSameIntervalAndReplyKind() {
         var firstRun = row(new CheckpointTotals(4, 40, 30, 2000, 100));
         var secondRun = row(new CheckpointTotals(4, 0, 0, 0, 100));
         var divergingRun =
                 new Row(
-                        Output.DIVERGING,
+                        ReplyKind.DIVERGING,
                         "100 ms",
                         sample(2, 3),
                         sample(2, 3),
@@ -41,10 +41,10 @@ class LockstepCostReportTest {
         var report = new LockstepCostReport(List.of(firstRun, divergingRun, secondRun), 0);
         assertThat(report.rows()).hasSize(2);
         var merged = report.rows().getFirst();
-        assertThat(merged.checkpoints().perSecond()).isEqualTo(5);
+        assertThat(merged.checkpoints().checkpointsPerSecond()).isEqualTo(5);
         assertThat(merged.checkpoints().averagePauseMillis()).isEqualTo(50);
-        assertThat(merged.lockstep().latencies()).hasSize(40);
-        assertThat(merged.lockstep().perSecond()).hasSize(2);
+        assertThat(merged.lockstep().latenciesMillis()).hasSize(40);
+        assertThat(merged.lockstep().repliesPerSecond()).hasSize(2);
     }
 
     @Test
@@ -71,11 +71,11 @@ class LockstepCostReportTest {
     }
 
     private static Row row(CheckpointTotals checkpoints) {
-        return new Row(Output.IDENTICAL, "100 ms", sample(2, 400), sample(4, 100), checkpoints);
+        return new Row(ReplyKind.IDENTICAL, "100 ms", sample(2, 400), sample(4, 100), checkpoints);
     }
 
-    private static Sample sample(double latency, double perSecond) {
-        return new Sample(Collections.nCopies(20, latency), List.of(perSecond));
+    private static Sample sample(double latencyMillis, double repliesPerSecond) {
+        return new Sample(Collections.nCopies(20, latencyMillis), List.of(repliesPerSecond));
     }
 
     private static List<String> tableLines(Row row) {

@@ -16,7 +16,7 @@ class MetricTest {
     }
 
     @Test
-    void omitsP99BelowTwentySamples() {
+    void omitsP99WithFewerThanTwentySamples() {
         assertThat(metricWithValuesUpTo(19).p99()).isEmpty();
         assertThat(MetricFormatter.table(List.of(metricWithValuesUpTo(19))))
                 .containsPattern("10 ms +- +19 ms +19");
@@ -68,7 +68,7 @@ class MetricTest {
     }
 
     @Test
-    void relabelsTableButKeepsJsonNames() {
+    void tableShowsReadableLabelsButJsonKeepsLegacyNames() {
         var metrics =
                 List.of(
                         Metric.of(

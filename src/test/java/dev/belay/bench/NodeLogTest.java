@@ -19,22 +19,22 @@ class NodeLogTest {
             """;
 
     @Test
-    void findsFirstMatchingLineAtOrAfterGivenTime() {
+    void findsFirstTakeoverOfVmAtOrAfterGivenTime() {
         assertThat(
-                        NodeLog.findServingTime(
+                        NodeLog.findServingStartTime(
                                 LOG.lines(), "web", localTime("2026-05-04T09:00:01.100900")))
                 .contains(localTime("2026-05-04T09:00:01.100"));
         assertThat(
-                        NodeLog.findServingTime(
+                        NodeLog.findServingStartTime(
                                 LOG.lines(), "web", localTime("2026-05-04T09:00:01.101")))
                 .contains(localTime("2026-05-04T09:00:04.400"));
     }
 
     @Test
-    void returnsEmptyWithoutMatchingLine() {
-        assertThat(NodeLog.findServingTime(LOG.lines(), "web", localTime("2026-05-04T09:00:05")))
+    void returnsEmptyWithoutLaterTakeover() {
+        assertThat(NodeLog.findServingStartTime(LOG.lines(), "web", localTime("2026-05-04T09:00:05")))
                 .isEmpty();
-        assertThat(NodeLog.findServingTime(Stream.of(), "web", Instant.EPOCH)).isEmpty();
+        assertThat(NodeLog.findServingStartTime(Stream.of(), "web", Instant.EPOCH)).isEmpty();
     }
 
     private static Instant localTime(String text) {

@@ -36,13 +36,13 @@ class ScaleTest {
             var vms = new SimulatedVms(cluster);
             vms.create(RUNNING_VMS, true);
             vms.create(10 - RUNNING_VMS, false);
-            long bytesWithTenVms = idleAllocation(cluster);
+            long bytesWithTenVms = measureIdleAllocation(cluster);
 
             vms.create(90, false);
             // Retry, because unrelated work such as an election can inflate a sample.
             await().atMost(TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(idleAllocation(cluster))
+                            assertThat(measureIdleAllocation(cluster))
                                     .as(
                                             "idle allocation with 100 VMs (with 10 VMs: %d bytes)",
                                             bytesWithTenVms)
@@ -50,15 +50,15 @@ class ScaleTest {
 
             var runningVms = vms.runningVmNames();
             assertThat(runningVms).hasSize(RUNNING_VMS);
-            await().atMost(TIMEOUT).until(() -> cluster.coordinatedVms().equals(runningVms));
-            cluster.kill(SimulatedCluster.WITNESS);
-            cluster.start(SimulatedCluster.WITNESS);
+            await().atMost(TIMEOUT).until(() -> cluster.vmsWithEntity().equals(runningVms));
+            cluster.killNode(SimulatedCluster.WITNESS);
+            cluster.startNode(SimulatedCluster.WITNESS);
 
             cluster.awaitReady();
             // Entities are briefly absent while they are rebalanced to the restarted node.
             await().atMost(TIMEOUT)
                     .untilAsserted(
-                            () -> assertThat(cluster.coordinatedVms()).isEqualTo(runningVms));
+                            () -> assertThat(cluster.vmsWithEntity()).isEqualTo(runningVms));
         }
     }
 
@@ -66,7 +66,7 @@ class ScaleTest {
      * Returns the bytes that the witness node allocates while the cluster is idle. That node hosts
      * all VM entities.
      */
-    private static long idleAllocation(SimulatedCluster cluster) {
+    private static long measureIdleAllocation(SimulatedCluster cluster) {
         var witness = cluster.node(SimulatedCluster.WITNESS);
         SimulatedCluster.sleep(IDLE_TIME);
         long initialBytes = witness.allocatedBytes();

@@ -54,8 +54,8 @@ class WorkloadReportTest {
                 workload, 8, standalone, sample(50, 100), CHECKPOINTS, Duration.ofMillis(1500));
     }
 
-    private static Sample sample(double latency, double perSecond) {
-        return new Sample(Collections.nCopies(20, latency), List.of(perSecond));
+    private static Sample sample(double latencyMillis, double requestsPerSecond) {
+        return new Sample(Collections.nCopies(20, latencyMillis), List.of(requestsPerSecond));
     }
 
     private static List<String> workloadTableLines(Row row) {

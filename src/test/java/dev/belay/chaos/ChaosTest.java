@@ -32,7 +32,7 @@ class ChaosTest {
     private static final long SEED = 26;
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    private static final Duration DURATION =
+    private static final Duration RUN_DURATION =
             DeepMode.select(Duration.ofMinutes(2), Duration.ofMinutes(30));
 
     /**
@@ -50,7 +50,7 @@ class ChaosTest {
 
     @Test
     void keepsGuaranteesUnderRandomFaults() throws IOException {
-        var plan = new ChaosRun.Plan(SEED, DURATION, OUTPUT_DIRECTORY);
+        var plan = new ChaosRun.Plan(SEED, RUN_DURATION, OUTPUT_DIRECTORY);
 
         var result =
                 new ChaosRun(
@@ -94,7 +94,7 @@ class ChaosTest {
         var options =
                 LabOptions.of("twice", 2, 1)
                         .withStartupTimeout(TIMEOUT.multipliedBy(4))
-                        .withFence(FenceBehavior.LIES)
+                        .withFenceAgents(FenceBehavior.LIES)
                         .withSettings("belay { fencing.after-silence = 1s, lease.duration = 10m }")
                         .boundToThisProcess();
         try (var lab = Lab.up(options);
@@ -102,10 +102,10 @@ class ChaosTest {
             var vm = lab.createVm(TestVm.of("twice"));
             var guest = new Guest(vm.name(), vm.address());
             var originalServer = lab.serversRunning(vm.name()).getFirst();
-            try (var _ = bootIdClient(recorder, guest, "outside", lab);
-                    var _ = bootIdClient(recorder, guest, originalServer, lab);
+            try (var _ = startBootIdClient(recorder, guest, "outside", lab);
+                    var _ = startBootIdClient(recorder, guest, originalServer, lab);
                     var _ = ArpProber.start(recorder, guest).orElseThrow()) {
-                lab.cut(originalServer, Lab.Direction.BOTH);
+                lab.cutNetwork(originalServer, Lab.Direction.BOTH);
 
                 await().atMost(TIMEOUT.multipliedBy(4))
                         .pollInterval(Duration.ofSeconds(1))
@@ -125,7 +125,7 @@ class ChaosTest {
         }
     }
 
-    private static RecordingClient bootIdClient(
+    private static RecordingClient startBootIdClient(
             HistoryRecorder recorder, Guest guest, String location, Lab lab) {
         return new RecordingClient(
                 recorder,

@@ -30,7 +30,7 @@ class ContainerFaultsTest {
     }
 
     @Test
-    void skipsUndoWhenContainerWasFenced() throws IOException {
+    void skipsUndoWhenContainerStoppedAfterInjection() throws IOException {
         Files.createDirectory(containerDirectory());
         var undo = faults().inject(FaultKind.PARTITION, "web", "alpha");
 
@@ -41,13 +41,13 @@ class ContainerFaultsTest {
     }
 
     @Test
-    void skipsUndoWhenContainerWasAlreadyStopped() {
+    void skipsUndoWhenContainerStoppedBeforeInjection() {
         var failure =
                 catchThrowableOfType(
                         InjectionFailedException.class,
                         () -> faults().inject(FaultKind.PARTITION, "web", "alpha"));
 
-        assertThatCode(failure.undo()::run).doesNotThrowAnyException();
+        assertThatCode(failure.undoAction()::run).doesNotThrowAnyException();
     }
 
     private ContainerFaults faults() {

@@ -14,7 +14,7 @@ class DockerComposeTest {
     private static final List<String> COMPOSE_V1 = List.of("sh", "-c", "echo 1.29.2");
 
     @Test
-    void picksFirstWorkingProgram() {
+    void picksFirstWorkingCommand() {
         assertThat(
                         DockerCompose.firstAvailable(
                                         List.of(MISSING_COMMAND, FAILING_COMMAND, COMPOSE_V2))
@@ -23,7 +23,7 @@ class DockerComposeTest {
     }
 
     @Test
-    void pointsToDocsWhenComposeIsMissing() {
+    void pointsToDocsWhenComposeV2IsMissing() {
         assertThatThrownBy(() ->
                         DockerCompose.firstAvailable(
                                 List.of(FAILING_COMMAND, MISSING_COMMAND, COMPOSE_V1)))

@@ -93,7 +93,7 @@ class ExistingClusterTest {
     }
 
     @Test
-    void skipsServerThatRunsOtherVms() {
+    void refusesToDisruptServerWithUnlistedVms() {
         var cluster =
                 cluster(
                         List.of("try"),
@@ -136,7 +136,7 @@ class ExistingClusterTest {
                             assertThatThrownBy(() ->
                                             cluster.inject(FaultKind.PARTITION, "try", "bravo"))
                                     .hasMessageContainingAll("bravo", "active on alpha");
-                            assertThatThrownBy(failure.undo()::run)
+                            assertThatThrownBy(failure.undoAction()::run)
                                     .hasMessageContaining("'false alpha bash -s' failed");
                         });
     }

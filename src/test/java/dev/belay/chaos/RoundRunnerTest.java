@@ -19,7 +19,7 @@ class RoundRunnerTest {
     private static final List<String> VMS = List.of("web");
 
     @Test
-    void powersOnServerThatIsFencedAfterItsFault(@TempDir Path dir) throws IOException {
+    void powersOnServerThatIsFencedAfterFaultHasEnded(@TempDir Path dir) throws IOException {
         var cluster = new LateFencingCluster();
         try (var recorder = new HistoryRecorder(dir.resolve("history"));
                 var statusPoller = new VmStatusPoller(recorder, cluster, VMS)) {
@@ -36,15 +36,15 @@ class RoundRunnerTest {
      * It recovers only after the second call.
      */
     private static final class LateFencingCluster implements TargetCluster {
-        private final AtomicInteger startAllCalls = new AtomicInteger();
+        private final AtomicInteger powerOnCalls = new AtomicInteger();
 
         @Override
-        public void startAll() {
-            startAllCalls.incrementAndGet();
+        public void powerOnAllNodes() {
+            powerOnCalls.incrementAndGet();
         }
 
         @Override
-        public Duration lateFencingWindow() {
+        public Duration allowedFencingWindow() {
             return Duration.ofSeconds(5);
         }
 
@@ -56,7 +56,7 @@ class RoundRunnerTest {
                     .put("level", "RESTART")
                     .put("state", "Running")
                     .put("primary", "alpha")
-                    .put("protection", startAllCalls.get() > 1 ? "PROTECTED" : "DEGRADED");
+                    .put("protection", powerOnCalls.get() > 1 ? "PROTECTED" : "DEGRADED");
             return Optional.of(vms);
         }
 

@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.Arguments;
 /** A random walk that violates an invariant because a safety rule is disabled. */
 record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
 
-    static Stream<Arguments> arguments(Map<Rule, Long> seeds) {
+    static Stream<Arguments> ruleAndSeedArguments(Map<Rule, Long> seeds) {
         return seeds.entrySet().stream()
                 .sorted(Map.Entry.comparingByKey())
                 .map(entry -> Arguments.of(entry.getKey(), entry.getValue()));
@@ -38,9 +38,9 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
                                 config.vms().size(),
                                 config.level(),
                                 Set.of())
-                        .withHardware(config.hasFenceAgents(), config.hasSharedDisks())
+                        .withFenceAgentsAndSharedDisks(config.hasFenceAgents(), config.hasSharedDisks())
                         .withMirrors(config.mirrored())
-                        .withOperator(config.hasOperator());
+                        .withOperatorChanges(config.allowsOperatorChanges());
         assertThat(new RandomWalk(withAllRules, seed).run(walkSteps)).isEmpty();
         return new DisabledRuleRun(config, violation.get());
     }
@@ -51,7 +51,7 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
      */
     static Set<Rule> rulesWithoutCounterexample(ProtectionLevel level, Set<Rule> coveredBySeed)
             throws IOException {
-        var remaining = new HashSet<>(CounterexampleSearch.rules(level));
+        var remaining = new HashSet<>(CounterexampleSearch.rulesIntroducedAt(level));
         remaining.removeAll(coveredBySeed);
         for (var scenario : ScenariosTest.scenarios()) {
             if (Files.readString(scenario.resolve("expected.log")).contains("BROKEN")) {

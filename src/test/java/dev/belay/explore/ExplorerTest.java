@@ -37,7 +37,7 @@ class ExplorerTest {
     }
 
     /** The allowed state transitions, shared with the decision tests. */
-    private static final Path TRANSITIONS =
+    private static final Path ALLOWED_TRANSITIONS_FILE =
             Path.of("../../actors/src/test/resources/dev/belay/decision/transitions.txt");
 
     @Test
@@ -48,11 +48,11 @@ class ExplorerTest {
                     var config =
                             WorldConfig.of(2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of());
                     var walk =
-                            new RandomWalk(config.withHardware(seed % 5 > 0, seed % 7 == 0), seed);
+                            new RandomWalk(config.withFenceAgentsAndSharedDisks(seed % 5 > 0, seed % 7 == 0), seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                     observed.addAll(walk.transitions());
                 });
-        assertThat(Files.readAllLines(TRANSITIONS)).containsAll(observed);
+        assertThat(Files.readAllLines(ALLOWED_TRANSITIONS_FILE)).containsAll(observed);
     }
 
     /**
@@ -75,7 +75,7 @@ class ExplorerTest {
                             };
                     var walk =
                             new RandomWalk(
-                                    config.withOperator(true).withMaintenance(seed % 2 == 0), seed);
+                                    config.withOperatorChanges(true).withMaintenance(seed % 2 == 0), seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                 });
     }
@@ -129,7 +129,7 @@ class ExplorerTest {
                     Map.entry(Rule.PERSIST_CLEANUP, 35319L));
 
     static Stream<Arguments> rules() {
-        return DisabledRuleRun.arguments(VIOLATING_SEEDS);
+        return DisabledRuleRun.ruleAndSeedArguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest

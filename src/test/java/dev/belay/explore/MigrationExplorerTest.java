@@ -17,7 +17,7 @@ class MigrationExplorerTest {
     private static WorldConfig config(
             int serverCount, int vmCount, boolean mirrored, Set<Rule> disabledRules) {
         return WorldConfig.of(serverCount, vmCount, disabledRules)
-                .withHardware(true, !mirrored)
+                .withFenceAgentsAndSharedDisks(true, !mirrored)
                 .withMirrors(mirrored)
                 .withMaintenance(true);
     }

@@ -26,7 +26,7 @@ class MirrorExplorerTest {
     void initialStateHasMirror() {
         var world = new World(WorldConfig.mirrored(2, 1, Set.of()), false);
         InitialState.RUNNING.setUp(world, new Stepper(world));
-        assertThat(world.journal.vm(0))
+        assertThat(world.journal.vmState(0))
                 .isInstanceOfSatisfying(
                         VmState.Running.class,
                         actual -> assertThat(actual.vm().mirror()).isPresent());
@@ -63,7 +63,7 @@ class MirrorExplorerTest {
                     var config =
                             WorldConfig.mirrored(
                                             2 + (int) (seed % 3), 1 + (int) (seed % 2), Set.of())
-                                    .withHardware(seed % 5 > 0, false);
+                                    .withFenceAgentsAndSharedDisks(seed % 5 > 0, false);
                     var walk = new RandomWalk(config, seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                     observedTransitions.addAll(walk.transitions());
@@ -90,7 +90,7 @@ class MirrorExplorerTest {
                     Map.entry(Rule.SECONDARY_VERIFIES_LOCKSTEP, 0L));
 
     static Stream<Arguments> rules() {
-        return DisabledRuleRun.arguments(VIOLATING_SEEDS);
+        return DisabledRuleRun.ruleAndSeedArguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest

@@ -67,7 +67,7 @@ class PairExplorerTest {
                                     1 + (int) (seed % 2),
                                     ProtectionLevel.SYSTEM,
                                     Set.of());
-                    var walk = new RandomWalk(config.withHardware(seed % 5 > 0, false), seed);
+                    var walk = new RandomWalk(config.withFenceAgentsAndSharedDisks(seed % 5 > 0, false), seed);
                     assertThat(walk.run(WALK_STEPS)).as("seed " + seed).isEmpty();
                     observedTransitions.addAll(walk.transitions());
                 });
@@ -99,7 +99,7 @@ class PairExplorerTest {
                     Map.entry(Rule.ENFORCE_LEASE_IN_LOCKSTEP, 106830L));
 
     static Stream<Arguments> rules() {
-        return DisabledRuleRun.arguments(VIOLATING_SEEDS);
+        return DisabledRuleRun.ruleAndSeedArguments(VIOLATING_SEEDS);
     }
 
     @ParameterizedTest

@@ -41,7 +41,7 @@ class HistoryCheckerTest {
     }
 
     @Test
-    void formatsParsedLineUnchanged() {
+    void historyLineRoundTrips() {
         var line = "180 c4 got id=9 text=177 of  many = lines";
         assertThat(HistoryLine.parse(line).format()).isEqualTo(line);
         assertThatThrownBy(() -> HistoryLine.parse("180 c4"))
@@ -99,7 +99,7 @@ class HistoryCheckerTest {
     }
 
     @Nested
-    class SingleSender {
+    class SingleInstanceOnNetwork {
         private static final String RULE = "one instance on the network";
 
         @Test
@@ -407,7 +407,7 @@ class HistoryCheckerTest {
     }
 
     @Test
-    void reportShowsCoverageAndDowntime() {
+    void reportShowsFaultCountsAndDowntime() {
         var report =
                 HistoryChecker.check(
                                 parseHistory(
@@ -458,7 +458,7 @@ class HistoryCheckerTest {
     }
 
     @Test
-    void missingCoverageMakesLongRunInconclusive() {
+    void longRunIsInconclusiveIfFaultNeverHitSomeLevel() {
         assertThat(checkRunEndingAt(3_601_000).inconclusiveReasons())
                 .contains("power never hit a VM at level system");
         assertThat(checkRunEndingAt(3_600_000).inconclusiveReasons())

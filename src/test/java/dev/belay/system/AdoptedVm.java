@@ -20,7 +20,7 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
                 name,
                 new GuestClient(
                         new LibvirtServer(cluster.lab(), "alpha")
-                                .install(name, directory + "/" + name + ".qcow2", options)));
+                                .defineVm(name, directory + "/" + name + ".qcow2", options)));
     }
 
     LibvirtServer libvirtOn(String server) {
@@ -31,11 +31,11 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
         return libvirtOn(server).run("virsh -q " + command + " " + name);
     }
 
-    String runBelay(String server, String command) {
+    String runBelayVmCommand(String server, String command) {
         return libvirtOn(server).run(libvirtOn(server).belayCommand("vm " + command + " " + name));
     }
 
-    String runBelayExpectingFailure(String server, String command) {
+    String runFailingBelayVmCommand(String server, String command) {
         var result =
                 libvirtOn(server)
                         .tryRun(libvirtOn(server).belayCommand("vm " + command + " " + name));
@@ -59,16 +59,16 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     }
 
     void start() {
-        runBelay("alpha", "start --wait");
+        runBelayVmCommand("alpha", "start --wait");
         awaitProtected();
     }
 
     void awaitProtected() {
-        awaitJsonContains("\"protection\":\"PROTECTED\"");
+        awaitVmJsonContains("\"protection\":\"PROTECTED\"");
         cluster.awaitReachable(guest);
     }
 
-    void awaitJsonContains(String text) {
+    void awaitVmJsonContains(String text) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> assertThat(cluster.vm(name).toString()).contains(text));
     }
@@ -86,7 +86,7 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
                         "kill -KILL $(cat /run/libvirtd.pid); until libvirtd --daemon; do sleep 0.1; done; virsh domstate "
                                 + name));
         virsh(server.name(), "suspend");
-        awaitJsonContains("virsh resume " + name);
+        awaitVmJsonContains("virsh resume " + name);
         virsh(server.name(), "resume");
         awaitProtected();
     }
@@ -111,7 +111,7 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
                     });
             try {
                 driver().postAction("/move?to=" + to);
-                awaitJsonContains("\"primary\":\"" + to);
+                awaitVmJsonContains("\"primary\":\"" + to);
             } finally {
                 isDone.set(true);
                 resumeLoop.join();
@@ -126,22 +126,22 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
         assertThat(virsh(to, "domstate")).isEqualTo("running");
     }
 
-    void cutPower() {
+    void assertSurvivesPowerCut() {
         var server = cluster.serverOf(name);
         long epoch = cluster.epoch(name);
         driver().assertKeepsWrites(() -> {
-            cluster.lab().kill(server);
+            cluster.lab().cutPower(server);
             cluster.awaitNewerEpoch(name, epoch, guest);
         });
         cluster.lab().start(server);
         awaitProtected();
     }
 
-    void failDisk() {
+    void assertSurvivesDiskFailure() {
         var server = cluster.serverOf(name);
         driver().assertUninterrupted(() -> {
-            cluster.lab().fail(server, ComponentFault.DISK_ERROR);
-            awaitJsonContains("\"primary\":\"" + cluster.otherServer(server));
+            cluster.lab().injectFault(server, ComponentFault.DISK_ERROR);
+            awaitVmJsonContains("\"primary\":\"" + cluster.otherServer(server));
         });
         cluster.repair(server);
         awaitProtected();
@@ -153,7 +153,7 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
      */
     void deleteAndRedefine() {
         var pathPrefix = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
-        runBelay("alpha", "stop --wait");
+        runBelayVmCommand("alpha", "stop --wait");
         cluster.deleteVm(name);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
@@ -167,12 +167,12 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
      * Returns control of the VM to libvirt on bravo, which never had the VM's original files, and
      * boots it there.
      */
-    void releaseAndBoot() {
-        var dataBeforeRelease = guest.request(8, "?");
-        runBelay("alpha", "stop --wait");
-        runBelay("bravo", "release");
+    void releaseAndBootInLibvirt() {
+        var diskSummaryBeforeRelease = guest.request(8, "?");
+        runBelayVmCommand("alpha", "stop --wait");
+        runBelayVmCommand("bravo", "release");
         bootInLibvirt("bravo");
-        assertThat(guest.request(8, "?")).isPresent().isEqualTo(dataBeforeRelease);
+        assertThat(guest.request(8, "?")).isPresent().isEqualTo(diskSummaryBeforeRelease);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> !libvirtOn("alpha").tryRun("virsh domstate " + name).isSuccess());
     }

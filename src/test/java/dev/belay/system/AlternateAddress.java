@@ -29,7 +29,7 @@ final class AlternateAddress implements AutoCloseable {
         this.lab = lab;
         this.server = server;
         this.machine = machine;
-        runIpAddress("add");
+        runIpAddressCommand("add");
     }
 
     /**
@@ -37,8 +37,8 @@ final class AlternateAddress implements AutoCloseable {
      */
     String applyTo(String config) {
         return config.replace('"' + lab.clusterAddress(server) + '"', '"' + clusterAddress() + '"')
-                .replace(lab.api(server).getHost() + '"', clientAddress() + '"')
-                .replace(lab.api(server).getHost() + ':', clientAddress() + ':');
+                .replace(lab.apiUri(server).getHost() + '"', clientAddress() + '"')
+                .replace(lab.apiUri(server).getHost() + ':', clientAddress() + ':');
     }
 
     private String clusterAddress() {
@@ -46,7 +46,7 @@ final class AlternateAddress implements AutoCloseable {
     }
 
     private String clientAddress() {
-        return replaceLastOctet(lab.api(server).getHost());
+        return replaceLastOctet(lab.apiUri(server).getHost());
     }
 
     private static String replaceLastOctet(String address) {
@@ -55,11 +55,11 @@ final class AlternateAddress implements AutoCloseable {
 
     @Override
     public void close() throws IOException, InterruptedException {
-        runIpAddress("del");
+        runIpAddressCommand("del");
     }
 
-    private void runIpAddress(String verb) throws IOException, InterruptedException {
-        for (var address : Map.of("cl0", clusterAddress(), "br0", clientAddress()).entrySet()) {
+    private void runIpAddressCommand(String verb) throws IOException, InterruptedException {
+        for (var deviceAndAddress : Map.of("cl0", clusterAddress(), "br0", clientAddress()).entrySet()) {
             var process =
                     new ProcessBuilder(
                                     "ip",
@@ -67,12 +67,12 @@ final class AlternateAddress implements AutoCloseable {
                                     lab.namespace(machine),
                                     "address",
                                     verb,
-                                    address.getValue() + "/24",
+                                    deviceAndAddress.getValue() + "/24",
                                     "dev",
-                                    address.getKey())
+                                    deviceAndAddress.getKey())
                             .inheritIO()
                             .start();
-            assertThat(process.waitFor()).as("%s %s", verb, address).isZero();
+            assertThat(process.waitFor()).as("%s %s", verb, deviceAndAddress).isZero();
         }
     }
 }

@@ -31,13 +31,13 @@ class BackupTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void backupContainsAcknowledgedWritesAndOldBackupsArePruned(@TempDir Path directory)
+    void backsUpAcknowledgedWritesAndPrunesOldBackups(@TempDir Path directory)
             throws Exception {
         try (var lockstepVm = LockstepVmDriver.create(LAB.lab());
                 var writer = new ContinuousClient(lockstepVm.address(), 8)) {
             var secondaryServer = lockstepVm.secondary();
             for (int round = 1; round <= 2; round++) {
-                long linesBefore = lockstepVm.append();
+                long linesBefore = lockstepVm.appendLine();
                 var result = backUp(directory);
                 assertThat(result.path("done").asBoolean()).as("%s", result).isTrue();
                 assertThat(result.path("server").asText()).isEqualTo(secondaryServer);
@@ -45,7 +45,7 @@ class BackupTest {
                                 restoreAndCountLines(
                                         Path.of(result.path("folder").asText()),
                                         "restored" + round))
-                        .isBetween(linesBefore, lockstepVm.append());
+                        .isBetween(linesBefore, lockstepVm.appendLine());
             }
             assertThat(backupCount(directory))
                     .as("backups left (a backup can be pruned once the restored VM has started)")
@@ -75,7 +75,7 @@ class BackupTest {
             var request =
                     HttpRequest.newBuilder(
                                     LAB.lab()
-                                            .apis()
+                                            .apiUris()
                                             .getFirst()
                                             .resolve(
                                                     "/api/v1/vms/%s/backup?keep=1&to=%s"
@@ -101,6 +101,6 @@ class BackupTest {
         assertThat(response.status()).as(response.errorText()).isEqualTo(201);
         var guest = new GuestClient(newAddress);
         cluster.awaitReachable(guest);
-        return guest.lineCount();
+        return guest.diskLineCount();
     }
 }

@@ -70,12 +70,12 @@ class BadInputTest {
     }
 
     @Test
-    void acceptsOnlyOneOfConcurrentCreatesWithSameName() {
+    void createsOnlyOneVmWhenConcurrentRequestsUseSameName() {
         for (int round = 1; round <= 5; round++) {
             var name = "race" + round;
-            var spec = ControlPlaneLossTest.spec(name);
+            var spec = ControlPlaneLossTest.minimalVmSpec(name);
             var requests =
-                    cluster.lab().apis().stream()
+                    cluster.lab().apiUris().stream()
                             .map(api ->
                                     CompletableFuture.supplyAsync(
                                             () ->
@@ -94,8 +94,8 @@ class BadInputTest {
     }
 
     @Test
-    void rejectsUnknownFieldZeroMemoryAndInvalidName() {
-        var validSpec = ControlPlaneLossTest.spec("odd");
+    void rejectsSpecWithUnknownOrInvalidField() {
+        var validSpec = ControlPlaneLossTest.minimalVmSpec("odd");
         assertRejected(validSpec.replace("\"cpus\"", "\"memroy\": 1, \"cpus\""), 422, "memroy");
         assertRejected(
                 validSpec.replace("\"memoryMiB\": 64", "\"memoryMiB\": 0"), 422, "memoryMiB");
@@ -109,16 +109,16 @@ class BadInputTest {
                                         cluster.lab(),
                                         "POST",
                                         "/api/v1/vms?start=false",
-                                        ControlPlaneLossTest.spec("taken"))
+                                        ControlPlaneLossTest.minimalVmSpec("taken"))
                                 .status())
                 .isEqualTo(201);
-        for (var api : cluster.lab().apis()) {
+        for (var api : cluster.lab().apiUris()) {
             var response =
                     RawApi.call(
                             api,
                             "POST",
                             "/api/v1/vms?start=false",
-                            ControlPlaneLossTest.spec("taken"));
+                            ControlPlaneLossTest.minimalVmSpec("taken"));
             assertThat(response.status()).isEqualTo(409);
             assertThat(response.errorText()).contains("taken");
         }
@@ -128,7 +128,7 @@ class BadInputTest {
     @Test
     void rejectsVmLargerThanEveryServer() {
         assertRejected(
-                ControlPlaneLossTest.spec("huge")
+                ControlPlaneLossTest.minimalVmSpec("huge")
                         .replace("\"memoryMiB\": 64", "\"memoryMiB\": 4000000"),
                 422,
                 "4000000 MiB");
@@ -138,13 +138,13 @@ class BadInputTest {
     @Test
     void vmWaitsWithExplanationWhenNoServerHasFreeMemory() {
         for (var server : List.of("alpha", "bravo")) {
-            createVm(ControlPlaneLossTest.spec("on-" + server, server));
+            createVm(ControlPlaneLossTest.minimalVmSpecPinnedTo("on-" + server, server));
             cluster.awaitRunning("on-" + server);
         }
         var totalMemoryMiB =
                 cluster.lab().get("/api/v1/servers/alpha").orElseThrow().path("memoryMiB").asInt();
         createVm(
-                ControlPlaneLossTest.spec("large")
+                ControlPlaneLossTest.minimalVmSpec("large")
                         .replace("\"memoryMiB\": 64", "\"memoryMiB\": " + totalMemoryMiB));
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
@@ -159,8 +159,8 @@ class BadInputTest {
     @Test
     void toleratesRandomBytesOnEveryPort() throws Exception {
         var guest = cluster.createVm("unharmed", TestVm.Disk.NONE);
-        var stateBefore = captureState();
-        for (var api : cluster.lab().apis()) {
+        var indicatorsBefore = restartIndicators();
+        for (var api : cluster.lab().apiUris()) {
             sendGarbage(api.getHost(), api.getPort());
             assertThat(sendRaw("NONSENSE AND MORE OF IT\r\n\r\n", api.getHost(), api.getPort()))
                     .startsWith("HTTP/1.1 4")
@@ -174,7 +174,7 @@ class BadInputTest {
         cluster.awaitReachable(guest);
         cluster.createVm("after", TestVm.Disk.NONE);
         cluster.deleteVm("after");
-        assertThat(captureState()).isEqualTo(stateBefore);
+        assertThat(restartIndicators()).isEqualTo(indicatorsBefore);
         cluster.deleteVm("unharmed");
     }
 
@@ -217,7 +217,7 @@ class BadInputTest {
     }
 
     /** Returns values that would change if the VM or a node process restarted. */
-    private List<Object> captureState() {
+    private List<Object> restartIndicators() {
         return List.of(
                 cluster.serverOf("unharmed"),
                 cluster.epoch("unharmed"),

@@ -62,22 +62,22 @@ class BriefOutageTest {
     @Test
     void twoSecondLinkOutageCausesNoFailover() {
         var server = cluster.serverOf("mirrored");
-        var incarnation = cluster.node(server).path("incarnation").asLong();
-        var initialPlacement = placement("mirrored");
+        var initialIncarnation = cluster.node(server).path("incarnation").asLong();
+        var before = serverAndFailoverCount("mirrored");
 
         disconnectOnce(server, Duration.ofSeconds(2));
 
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.node(server).path("state").asText().equals("up"));
-        assertThat(cluster.node(server).path("incarnation").asLong()).isEqualTo(incarnation);
-        assertPlacementUnchanged("mirrored", initialPlacement);
+        assertThat(cluster.node(server).path("incarnation").asLong()).isEqualTo(initialIncarnation);
+        assertNoFailover("mirrored", before);
     }
 
     @Test
     @Tag("smoke")
-    void vmsPauseWhileNetworkSwitchRestarts() {
-        assertVmsSurviveSwitchRestart();
+    void vmsPauseDuringSwitchOutage() {
+        assertVmsSurviveSwitchOutage();
     }
 
     /**
@@ -85,17 +85,17 @@ class BriefOutageTest {
      * server with the VMs.
      */
     @Test
-    void vmsOnSameServerPauseWhileNetworkSwitchRestarts() {
+    void colocatedVmsPauseDuringSwitchOutage() {
         var evacuatedServer = cluster.serverOf("mirrored");
         cluster.postServerAction(evacuatedServer, "/maintenance");
         cluster.awaitEvacuated(evacuatedServer);
         cluster.postServerAction(evacuatedServer, "/activate");
 
-        assertVmsSurviveSwitchRestart();
+        assertVmsSurviveSwitchOutage();
     }
 
-    private static void assertVmsSurviveSwitchRestart() {
-        var initialPlacement = List.of(placement("mirrored"), placement("ephemeral"));
+    private static void assertVmsSurviveSwitchOutage() {
+        var before = List.of(serverAndFailoverCount("mirrored"), serverAndFailoverCount("ephemeral"));
         var switchOutage =
                 CompletableFuture.allOf(
                         cluster.lab().nodes().stream()
@@ -110,32 +110,32 @@ class BriefOutageTest {
 
         awaitResumed("mirrored");
         awaitResumed("ephemeral");
-        assertPlacementUnchanged("mirrored", initialPlacement.getFirst());
-        assertPlacementUnchanged("ephemeral", initialPlacement.getLast());
+        assertNoFailover("mirrored", before.getFirst());
+        assertNoFailover("ephemeral", before.getLast());
     }
 
     @Test
     void vmPausesWhileNodeProcessIsDownLongerThanLease() {
         var server = cluster.serverOf("ephemeral");
-        var initialPlacement = placement("ephemeral");
+        var before = serverAndFailoverCount("ephemeral");
 
         cluster.lab().crashWithoutRestart(server);
         awaitPaused("ephemeral");
         cluster.lab().start(server);
 
         awaitResumed("ephemeral");
-        assertPlacementUnchanged("ephemeral", initialPlacement);
+        assertNoFailover("ephemeral", before);
     }
 
     @Test
     @Tag("smoke")
     void gracefulRebootEvacuatesVms() {
         var server = cluster.serverOf("mirrored");
-        var epoch = cluster.epoch("mirrored");
+        var initialEpoch = cluster.epoch("mirrored");
 
         cluster.lab().shutDown(server);
 
-        assertThat(cluster.epoch("mirrored")).isGreaterThan(epoch);
+        assertThat(cluster.epoch("mirrored")).isGreaterThan(initialEpoch);
         assertThat(cluster.serverOf("mirrored")).isEqualTo(cluster.otherServer(server));
         assertThat(cluster.serverOf("ephemeral")).isEqualTo(cluster.otherServer(server));
         await().atMost(ClusterDriver.TIMEOUT)
@@ -152,15 +152,15 @@ class BriefOutageTest {
     }
 
     /** Returns the VM's server and failover count. */
-    private static List<String> placement(String vm) {
+    private static List<String> serverAndFailoverCount(String vm) {
         var vmJson = cluster.vm(vm);
         return List.of(vmJson.path("primary").asText(), vmJson.path("failovers").asText());
     }
 
-    private static void assertPlacementUnchanged(String vm, List<String> initialPlacement) {
+    private static void assertNoFailover(String vm, List<String> before) {
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitRunning(vm);
-        assertThat(placement(vm)).isEqualTo(initialPlacement);
+        assertThat(serverAndFailoverCount(vm)).isEqualTo(before);
     }
 
     private static void disconnectOnce(String node, Duration duration) {
@@ -171,13 +171,13 @@ class BriefOutageTest {
         await(vm + " pauses")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        cluster.lab().runningQemus(vm).isEmpty()
+                        cluster.lab().unpausedQemus(vm).isEmpty()
                                 && !cluster.lab().qemus(vm).isEmpty());
     }
 
     private static void awaitResumed(String vm) {
         await(vm + " resumes")
                 .atMost(ClusterDriver.TIMEOUT)
-                .until(() -> !cluster.lab().runningQemus(vm).isEmpty());
+                .until(() -> !cluster.lab().unpausedQemus(vm).isEmpty());
     }
 }

@@ -64,27 +64,27 @@ final class Browser implements AutoCloseable {
 
     /** Starts a browser that writes all its files to {@code directory}. */
     Browser(Path directory) throws IOException {
-        var log = directory.resolve("driver.log");
+        var logFile = directory.resolve("driver.log");
         driver =
                 new ProcessBuilder("chromedriver", "--port=0")
                         .redirectErrorStream(true)
-                        .redirectOutput(log.toFile())
+                        .redirectOutput(logFile.toFile())
                         .start();
         try {
             var portMatches =
                     poll().until(
                                     () ->
                                             DRIVER_PORT_PATTERN
-                                                    .matcher(Files.readString(log))
+                                                    .matcher(Files.readString(logFile))
                                                     .results()
                                                     .toList(),
                                     matches -> !matches.isEmpty());
-            var sessionsUrl =
+            var newSessionUrl =
                     "http://127.0.0.1:%s/session".formatted(portMatches.getFirst().group(1));
             sessionUrl =
-                    sessionsUrl
+                    newSessionUrl
                             + "/"
-                            + post(sessionsUrl, capabilities(directory)).path("sessionId").asText();
+                            + post(newSessionUrl, capabilities(directory)).path("sessionId").asText();
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -151,8 +151,8 @@ final class Browser implements AutoCloseable {
                 .asText();
     }
 
-    void awaitText(String selector, String... parts) {
-        poll().untilAsserted(() -> assertThat(text(selector)).as(selector).contains(parts));
+    void awaitText(String selector, String... expectedTexts) {
+        poll().untilAsserted(() -> assertThat(text(selector)).as(selector).contains(expectedTexts));
     }
 
     /**
@@ -225,7 +225,7 @@ final class Browser implements AutoCloseable {
      * Makes requests fail if their URL matches any of the patterns. Each call replaces the previous
      * patterns.
      */
-    void blockUrls(String... patterns) {
+    void setBlockedUrls(String... patterns) {
         sendDevToolsCommand("Network.enable", Map.of());
         sendDevToolsCommand("Network.setBlockedURLs", Map.of("urls", List.of(patterns)));
     }
@@ -289,8 +289,8 @@ final class Browser implements AutoCloseable {
         client.shutdownNow();
     }
 
-    void submitAndAwaitClose(String label, String... namesAndValues) {
-        submitDialog(label, namesAndValues);
+    void submitDialogAndAwaitClose(String label, String... namesAndValues) {
+        openAndSubmitDialog(label, namesAndValues);
         poll().untilAsserted(() -> assertThat(text("dialog[open]")).isEmpty());
     }
 
@@ -321,7 +321,7 @@ final class Browser implements AutoCloseable {
     }
 
     /** Clicks {@code label} to open a dialog, fills in its fields, and submits it. */
-    void submitDialog(String label, String... namesAndValues) {
+    void openAndSubmitDialog(String label, String... namesAndValues) {
         click(label + "…");
         for (int k = 0; k < namesAndValues.length; k += 2) {
             fill(namesAndValues[k], namesAndValues[k + 1]);

@@ -53,7 +53,7 @@ class ClockJumpTest {
                 });
 
         for (var node : lab.nodes()) {
-            lab.crash(node);
+            lab.crashNodeProcess(node);
             lab.awaitReady(node, ClusterDriver.TIMEOUT);
         }
         await().atMost(ClusterDriver.TIMEOUT)
@@ -84,14 +84,14 @@ class ClockJumpTest {
         var guest = cluster.createVm("timeless", TestVm.Disk.SHARED);
         var epoch = cluster.epoch("timeless");
         var server = cluster.serverOf("timeless");
-        try (var history =
+        try (var historyChecker =
                 VmHistoryChecker.start(cluster.lab(), "timeless", guest, TestVm.Disk.SHARED)) {
             for (var jump : List.of(Duration.ofHours(1), Duration.ofHours(-1))) {
                 cluster.lab().shiftClock(server, jump);
                 await("server clock jumps by " + jump)
                         .atMost(ClusterDriver.TIMEOUT)
                         .untilAsserted(() ->
-                                assertThat(RawApi.nodeTime(cluster.lab().api(server)))
+                                assertThat(RawApi.nodeTime(cluster.lab().apiUri(server)))
                                         .isCloseTo(
                                                 Instant.now().plus(jump),
                                                 within(1, ChronoUnit.MINUTES)));
@@ -104,13 +104,13 @@ class ClockJumpTest {
                                 new Unchanged<>());
                 cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
             }
-            assertThat(history.bootCount()).isEqualTo(1);
+            assertThat(historyChecker.bootCount()).isEqualTo(1);
             assertThat(cluster.epoch("timeless")).isEqualTo(epoch);
 
             // The server fails while its clock is an hour behind. The other clocks are correct.
-            cluster.lab().kill(server);
+            cluster.lab().cutPower(server);
             cluster.awaitNewerEpoch("timeless", epoch, guest);
-            history.check();
+            historyChecker.check();
         }
         // The server restarts with its clock still wrong.
         cluster.lab().start(server);

@@ -17,16 +17,16 @@ import java.util.List;
 record ClusterDriver(Lab lab) {
     static final Duration TIMEOUT = Duration.ofSeconds(240);
 
-    GuestClient createVm(String name, TestVm.Disk disk) {
-        var vm = lab.createVm(TestVm.of(name).withDisk(disk).withBootTimeout(TIMEOUT));
-        awaitRunning(name);
+    GuestClient createVm(String vmName, TestVm.Disk disk) {
+        var vm = lab.createVm(TestVm.of(vmName).withDisk(disk).withBootTimeout(TIMEOUT));
+        awaitRunning(vmName);
         return new GuestClient(vm.address());
     }
 
     /** Creates a VM on a shared disk, and has its guest store one line of test data. */
-    GuestClient createVmWithOneLine(String name) {
-        var guest = createVm(name, TestVm.Disk.SHARED);
-        assertThat(guest.append("kept")).contains(1L);
+    GuestClient createVmWithDiskData(String vmName) {
+        var guest = createVm(vmName, TestVm.Disk.SHARED);
+        assertThat(guest.appendLineToDisk("kept")).contains(1L);
         return guest;
     }
 
@@ -36,11 +36,11 @@ record ClusterDriver(Lab lab) {
      * connections.
      */
     void assertFailedOverAfterRefusedConnections(
-            String name, GuestClient guest, String previousServer) {
-        assertThat(serverOf(name)).isEqualTo(otherServer(previousServer));
-        assertSingleQemu(name);
-        assertThat(guest.lineCount()).isEqualTo(1);
-        assertThat(stepDescriptions(lastFailoverReport(name)))
+            String vmName, GuestClient guest, String previousServer) {
+        assertThat(serverOf(vmName)).isEqualTo(otherServer(previousServer));
+        assertSingleQemu(vmName);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
+        assertThat(stepDescriptions(lastFailoverReport(vmName)))
                 .anySatisfy(step ->
                         assertThat(step).contains(previousServer + " refused", "node process"));
     }
@@ -54,8 +54,8 @@ record ClusterDriver(Lab lab) {
                 .isEqualTo(200);
     }
 
-    JsonNode node(String name) {
-        return lab.get("/api/v1/servers/" + name).orElseThrow();
+    JsonNode node(String nodeName) {
+        return lab.get("/api/v1/servers/" + nodeName).orElseThrow();
     }
 
     /** Returns the process ID of the node's JVM, which must be running. */
@@ -73,7 +73,7 @@ record ClusterDriver(Lab lab) {
      * outcome for the VM. The prediction may lag, because a server that has just rejoined is not
      * immediately eligible as a failover target.
      */
-    JsonNode awaitForecast(String server, String vm, String outcome) {
+    JsonNode awaitFailoverForecast(String server, String vm, String outcome) {
         return await().atMost(TIMEOUT)
                 .ignoreExceptions()
                 .until(
@@ -82,11 +82,11 @@ record ClusterDriver(Lab lab) {
                                         .orElseThrow()
                                         .path("fates")
                                         .valueStream()
-                                        .filter(prediction ->
-                                                prediction.path("vm").asText().equals(vm))
+                                        .filter(forecast ->
+                                                forecast.path("vm").asText().equals(vm))
                                         .findFirst()
                                         .orElseThrow(),
-                        prediction -> prediction.path("outcome").asText().equals(outcome));
+                        forecast -> forecast.path("outcome").asText().equals(outcome));
     }
 
     /** Requests an action on a server, such as {@code /activate}. */
@@ -101,7 +101,7 @@ record ClusterDriver(Lab lab) {
      */
     void repair(String server) {
         if (!lab.repair(server, ComponentFault.Component.values()).isEmpty()) {
-            lab.crash(server);
+            lab.crashNodeProcess(server);
             lab.awaitReady(server, TIMEOUT);
         }
     }
@@ -121,28 +121,28 @@ record ClusterDriver(Lab lab) {
      * Returns the VM's current state. This method retries for as long as the API replies with a
      * cached copy.
      */
-    JsonNode vm(String name) {
+    JsonNode vm(String vmName) {
         return await().atMost(TIMEOUT)
                 .pollDelay(Duration.ZERO)
                 .ignoreExceptions()
                 .until(
-                        () -> lab.get("/api/v1/vms/" + name).orElseThrow(),
+                        () -> lab.get("/api/v1/vms/" + vmName).orElseThrow(),
                         vm -> vm.path("current").asBoolean());
     }
 
-    String serverOf(String name) {
-        return vm(name).path("primary").asText();
+    String serverOf(String vmName) {
+        return vm(vmName).path("primary").asText();
     }
 
-    long epoch(String name) {
-        return vm(name).path("epoch").asLong();
+    long epoch(String vmName) {
+        return vm(vmName).path("epoch").asLong();
     }
 
-    void awaitRunning(String name) {
+    void awaitRunning(String vmName) {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(
-                        () -> assertThat(vm(name).path("state").asText()).isEqualTo("Running"));
+                        () -> assertThat(vm(vmName).path("state").asText()).isEqualTo("Running"));
     }
 
     void awaitReachable(GuestClient guest) {
@@ -150,22 +150,22 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Waits until the VM runs with an epoch greater than {@code epoch} and its guest responds. Each
+     * Waits until the VM runs with an epoch greater than {@code previousEpoch} and its guest responds. Each
      * start of a VM increases its epoch.
      */
-    void awaitNewerEpoch(String name, long epoch, GuestClient guest) {
+    void awaitNewerEpoch(String vmName, long previousEpoch, GuestClient guest) {
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
-                    assertThat(epoch(name)).isGreaterThan(epoch);
-                    assertThat(vm(name).path("state").asText()).isEqualTo("Running");
+                    assertThat(epoch(vmName)).isGreaterThan(previousEpoch);
+                    assertThat(vm(vmName).path("state").asText()).isEqualTo("Running");
                 });
         awaitReachable(guest);
     }
 
     String otherServer(String server) {
         return lab.servers().stream()
-                .filter(name -> !name.equals(server))
+                .filter(candidate -> !candidate.equals(server))
                 .findFirst()
                 .orElseThrow();
     }
@@ -174,12 +174,12 @@ record ClusterDriver(Lab lab) {
      * Returns the latest failover report. This method retries, because the responding node may be
      * partitioned from the cluster and lack the report.
      */
-    JsonNode lastFailoverReport(String name) {
+    JsonNode lastFailoverReport(String vmName) {
         var reports =
                 await().atMost(TIMEOUT)
                         .ignoreExceptions()
                         .until(
-                                () -> lab.get("/api/v1/vms/" + name + "/failovers").orElseThrow(),
+                                () -> lab.get("/api/v1/vms/" + vmName + "/failovers").orElseThrow(),
                                 failovers -> !failovers.isEmpty());
         return reports.get(reports.size() - 1);
     }
@@ -196,11 +196,11 @@ record ClusterDriver(Lab lab) {
      * Deletes the VM and waits for its removal. Polling errors are ignored, because a fenced node
      * may restart meanwhile.
      */
-    void deleteVm(String name) {
-        lab.delete("/api/v1/vms/" + name + "?force=true");
+    void deleteVm(String vmName) {
+        lab.delete("/api/v1/vms/" + vmName + "?force=true");
         await().atMost(TIMEOUT)
                 .ignoreExceptions()
-                .until(() -> lab.get("/api/v1/vms/" + name).isEmpty());
+                .until(() -> lab.get("/api/v1/vms/" + vmName).isEmpty());
     }
 
     /**
@@ -208,15 +208,15 @@ record ClusterDriver(Lab lab) {
      * the VM. A partitioned server may still have a paused QEMU until it is notified that it was
      * fenced.
      */
-    void assertSingleQemu(String name) {
-        assertThat(lab.runningQemus(name)).as("running QEMUs of %s", name).hasSize(1);
+    void assertSingleQemu(String vmName) {
+        assertThat(lab.unpausedQemus(vmName)).as("running QEMUs of %s", vmName).hasSize(1);
     }
 
     /**
      * Waits until only one QEMU runs the VM. After a migration, or when replication ends, the
      * obsolete QEMU exits asynchronously.
      */
-    void awaitSingleQemu(String name) {
-        await().atMost(TIMEOUT).untilAsserted(() -> assertSingleQemu(name));
+    void awaitSingleQemu(String vmName) {
+        await().atMost(TIMEOUT).untilAsserted(() -> assertSingleQemu(vmName));
     }
 }

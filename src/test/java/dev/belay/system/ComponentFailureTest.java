@@ -65,7 +65,7 @@ class ComponentFailureTest {
     void survivesLocalDiskFault(ComponentFault fault) {
         var server = cluster.serverOf(VM);
         vm.assertUninterrupted(() -> {
-            cluster.lab().fail(server, fault);
+            cluster.lab().injectFault(server, fault);
             awaitMigratedFrom(server);
         });
         cluster.awaitRunning(VM);
@@ -77,7 +77,7 @@ class ComponentFailureTest {
     void survivesMirrorDiskFault(ComponentFault fault) {
         var server = cluster.serverOf(VM);
         vm.assertUninterrupted(() -> {
-            cluster.lab().fail(cluster.otherServer(server), fault);
+            cluster.lab().injectFault(cluster.otherServer(server), fault);
             await("mirror is dropped")
                     .atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
@@ -91,10 +91,10 @@ class ComponentFailureTest {
      * that allocate space.
      */
     @Test
-    void survivesFullMirrorDisk() {
+    void survivesMirrorRunningOutOfSpace() {
         var server = cluster.serverOf(VM);
         vm.assertUninterrupted(
-                () -> cluster.lab().fail(cluster.otherServer(server), ComponentFault.DISK_FULL));
+                () -> cluster.lab().injectFault(cluster.otherServer(server), ComponentFault.DISK_FULL));
         assertThat(cluster.serverOf(VM)).isEqualTo(server);
     }
 
@@ -102,8 +102,8 @@ class ComponentFailureTest {
     void failsOverWhenDiskAndThenServerFail() {
         var server = cluster.serverOf(VM);
         vm.assertFailsOver(() -> {
-            cluster.lab().fail(server, ComponentFault.DISK_ERROR);
-            cluster.lab().kill(server);
+            cluster.lab().injectFault(server, ComponentFault.DISK_ERROR);
+            cluster.lab().cutPower(server);
         });
     }
 
@@ -117,7 +117,7 @@ class ComponentFailureTest {
             var server = cluster.serverOf(VM);
             var firstFailedServer = localFailsFirst ? server : cluster.otherServer(server);
             vm.assertKeepsWrites(() -> {
-                cluster.lab().fail(firstFailedServer, ComponentFault.DISK_ERROR);
+                cluster.lab().injectFault(firstFailedServer, ComponentFault.DISK_ERROR);
                 await("VM runs without the failed disk")
                         .atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
@@ -125,7 +125,7 @@ class ComponentFailureTest {
                                 cluster.serverOf(VM).equals(cluster.otherServer(firstFailedServer))
                                         && cluster.vm(VM).path("secondary").isNull());
                 cluster.lab()
-                        .fail(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
+                        .injectFault(cluster.otherServer(firstFailedServer), ComponentFault.DISK_ERROR);
                 await("QEMU has exited")
                         .atMost(ClusterDriver.TIMEOUT)
                         .until(() -> cluster.lab().qemus(VM).isEmpty());

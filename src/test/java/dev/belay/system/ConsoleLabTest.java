@@ -75,7 +75,7 @@ class ConsoleLabTest {
 
     @Test
     void createdVmAcceptsKeyboardInputBeforeAndAfterFailover() throws IOException {
-        open(WITNESS, "");
+        openPage(WITNESS, "");
         browser.activateByKeyboard("Create VM");
         browser.fill("name", "web");
         browser.fill("memory", "64M");
@@ -100,13 +100,13 @@ class ConsoleLabTest {
                 "restarts");
         browser.saveScreenshots("what-if");
 
-        open(WITNESS, "#/vm/web");
+        openPage(WITNESS, "#/vm/web");
         browser.activateByKeyboard("Screen");
         typeIntoScreen("before");
-        LAB.lab().kill(originalServer);
+        LAB.lab().cutPower(originalServer);
         browser.awaitText("main", "Running on server " + failoverServer);
         typeIntoScreen("after");
-        browser.submitAndAwaitClose("Paste", "text", "Pa$$_1:");
+        browser.submitDialogAndAwaitClose("Paste", "text", "Pa$$_1:");
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(RawApi.getText(LAB.lab(), "/api/v1/vms/web/console"))
@@ -115,7 +115,7 @@ class ConsoleLabTest {
         browser.awaitTrue("document.fullscreenElement?.localName === 'vm-screen'");
         browser.evaluate("document.exitFullscreen()");
         long litPixels = browser.evaluate(LIT_PIXEL_COUNT).asLong();
-        browser.submitAndAwaitClose("Ctrl-Alt-Del");
+        browser.submitDialogAndAwaitClose("Ctrl-Alt-Del");
         // The firmware reboots, which clears the screen.
         browser.awaitTrue(LIT_PIXEL_COUNT + " < " + (litPixels - 500));
         browser.saveScreenshots("screen");
@@ -147,11 +147,11 @@ class ConsoleLabTest {
     @Test
     void buttonsPerformTheirActions() throws IOException {
         cluster.createVm("shop", TestVm.Disk.MIRRORED);
-        open(WITNESS, "#/vm/shop");
+        openPage(WITNESS, "#/vm/shop");
         browser.awaitText("h1", "shop is protected");
 
-        browser.submitAndAwaitClose("Shut down");
-        awaitVmField("/state", "Stopped");
+        browser.submitDialogAndAwaitClose("Shut down");
+        awaitShopVmField("/state", "Stopped");
         browser.click("Serial console");
         browser.awaitText("vm-written", "BELAY-GUEST ENDING shop");
         browser.click("shop");
@@ -165,30 +165,30 @@ class ConsoleLabTest {
         browser.fill("tags", "prod, Büro");
         browser.click("Save");
         browser.awaitText("dl", "160 MiB", "<img src=x>", "Büro");
-        browser.submitAndAwaitClose("Resize", "sizeMiB", "96M");
+        browser.submitDialogAndAwaitClose("Resize", "sizeMiB", "96M");
         browser.awaitText("#devices", "mirrored, 96 MiB");
 
-        browser.submitAndAwaitClose("Start");
+        browser.submitDialogAndAwaitClose("Start");
         browser.awaitText("h1", "shop is protected");
         var originalServer = cluster.serverOf("shop");
-        browser.submitAndAwaitClose("Migrate");
+        browser.submitDialogAndAwaitClose("Migrate");
         browser.awaitText(".failover", "migrated from " + originalServer, "s total");
         browser.click("Change protection level…");
         browser.click("system");
         browser.click("Save");
         LAB.lab().awaitLockstep("shop", ClusterDriver.TIMEOUT);
-        browser.submitAndAwaitClose("Switch over");
-        awaitVmField("/primary", originalServer);
+        browser.submitDialogAndAwaitClose("Switch over");
+        awaitShopVmField("/primary", originalServer);
 
-        browser.submitAndAwaitClose("Shut down");
-        awaitVmField("/state", "Stopped");
-        browser.submitAndAwaitClose("Delete");
+        browser.submitDialogAndAwaitClose("Shut down");
+        awaitShopVmField("/state", "Stopped");
+        browser.submitDialogAndAwaitClose("Delete");
         browser.awaitText("h1", "shop not found");
         browser.click("Overview");
         browser.click(originalServer);
-        browser.submitAndAwaitClose("Enter maintenance mode");
+        browser.submitDialogAndAwaitClose("Enter maintenance mode");
         browser.awaitText("h1", "maintenance");
-        browser.submitAndAwaitClose("Exit maintenance mode");
+        browser.submitDialogAndAwaitClose("Exit maintenance mode");
         browser.awaitText("h1", originalServer + " is up");
     }
 
@@ -197,7 +197,7 @@ class ConsoleLabTest {
      */
     @Test
     void pageSurvivesNodeRestartAndLinksToAnotherNode() throws IOException {
-        open(WITNESS, "#/new");
+        openPage(WITNESS, "#/new");
         browser.fill("name", "half-typed");
 
         LAB.lab().crashWithoutRestart(WITNESS);
@@ -208,7 +208,7 @@ class ConsoleLabTest {
         LAB.lab().start(WITNESS);
         browser.awaitTrue("!document.querySelector('.old') && !!document.querySelector('.new')");
 
-        assertThat(alternateUrl).isEqualTo(LAB.lab().api("alpha") + "/#/new");
+        assertThat(alternateUrl).isEqualTo(LAB.lab().apiUri("alpha") + "/#/new");
         assertThat(browser.evaluate("document.querySelector('textarea').value").asText())
                 .contains("name: half-typed");
         browser.click("Overview");
@@ -222,28 +222,28 @@ class ConsoleLabTest {
      */
     @Test
     void retriesFailedRequestEvenIfClusterDoesNotChange() {
-        browser.blockUrls("*/api/v1/overview");
-        open(WITNESS, "");
+        browser.setBlockedUrls("*/api/v1/overview");
+        openPage(WITNESS, "");
 
         browser.awaitTrue(
                 "performance.getEntriesByType('resource').filter((it) => it.name.endsWith('/session')).length > 5");
-        browser.blockUrls();
+        browser.setBlockedUrls();
 
         browser.awaitText(".map", "alpha");
     }
 
     @Test
-    void showsAndPowersOffHungGuestWithManyTabsOpen() throws IOException {
+    void allTabsUpdateWhenHungGuestIsPoweredOff() throws IOException {
         createEchoVm("hung");
-        open(WITNESS, "#/vm/hung");
+        openPage(WITNESS, "#/vm/hung");
         browser.evaluate(
                 "(window.tabs = Array.from({length: 7}, () => window.open(location.href, '', 'popup'))).length");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is protected'))");
-        browser.submitAndAwaitClose("Shut down");
+        browser.submitDialogAndAwaitClose("Shut down");
         browser.awaitText("h1", "hung is shutting down");
         browser.saveScreenshots("shutting-down");
-        browser.submitAndAwaitClose("Power off");
+        browser.submitDialogAndAwaitClose("Power off");
         browser.awaitTrue(
                 "tabs.every((tab) => tab.document.body.innerText.includes('hung is stopped'))");
     }
@@ -251,11 +251,11 @@ class ConsoleLabTest {
     @Test
     void cliAttachesToSerialConsoleAndDetaches() throws IOException {
         createEchoVm("serial");
-        open(WITNESS, "#/vm/serial");
+        openPage(WITNESS, "#/vm/serial");
         browser.awaitText("h1", "serial is protected");
         var output = directory.resolve("terminal.log");
         var terminal =
-                Script.builder("../../belay", "vm", "terminal", "serial", "--lab", LAB.lab().name())
+                Script.processBuilder("../../belay", "vm", "terminal", "serial", "--lab", LAB.lab().name())
                         .redirectOutput(output.toFile())
                         .start();
         try (var keys = terminal.outputWriter()) {
@@ -283,11 +283,11 @@ class ConsoleLabTest {
         assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
     }
 
-    private void open(String node, String page) {
-        browser.open(LAB.lab().api(node).resolve("/" + page));
+    private void openPage(String node, String page) {
+        browser.open(LAB.lab().apiUri(node).resolve("/" + page));
     }
 
-    private void awaitVmField(String field, String value) {
+    private void awaitShopVmField(String field, String value) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(
                         () -> assertThat(cluster.vm("shop").at(field).asText()).isEqualTo(value));

@@ -25,7 +25,7 @@ class ConsoleWorkflowsTest {
      * A JavaScript expression that checks the guest's screen for the Debian installer's red
      * selection bar.
      */
-    private static final String IS_PROMPT_VISIBLE =
+    private static final String IS_INSTALLER_VISIBLE =
             """
             [...document.querySelectorAll('vm-screen > :not([hidden]) canvas')].some((it) => it.width
               && it.getContext('2d').getImageData(0, 0, it.width, it.height).data
@@ -44,7 +44,7 @@ class ConsoleWorkflowsTest {
         this.directory = directory;
         browser = new Browser(directory);
         browser.emulateDisplay(Browser.DESKTOP_WIDTH, "light");
-        browser.open(LAB.lab().api("alpha"));
+        browser.open(LAB.lab().apiUri("alpha"));
     }
 
     @AfterEach
@@ -76,23 +76,23 @@ class ConsoleWorkflowsTest {
         browser.click("Screen");
         await().atMost(DebianGuest.BOOT_TIMEOUT)
                 .pollInterval(Duration.ofSeconds(3))
-                .until(() -> browser.evaluate(IS_PROMPT_VISIBLE).asBoolean());
+                .until(() -> browser.evaluate(IS_INSTALLER_VISIBLE).asBoolean());
         browser.saveScreenshots("installer");
 
         browser.click("new");
         browser.awaitText("h1", "new is protected");
-        browser.submitAndAwaitClose("Eject");
-        browser.submitAndAwaitClose("Take snapshot", "as", "first");
-        browser.submitAndAwaitClose("Revert");
-        awaitDiskPathContains("/snapshots/");
-        browser.submitAndAwaitClose("Back up now", "to", directory.toString());
-        browser.submitAndAwaitClose("Restore");
-        awaitDiskPathContains(directory.toString());
-        browser.submitAndAwaitClose("Schedule");
+        browser.submitDialogAndAwaitClose("Eject");
+        browser.submitDialogAndAwaitClose("Take snapshot", "as", "first");
+        browser.submitDialogAndAwaitClose("Revert");
+        awaitNewVmProtectedWithDiskPath("/snapshots/");
+        browser.submitDialogAndAwaitClose("Back up now", "to", directory.toString());
+        browser.submitDialogAndAwaitClose("Restore");
+        awaitNewVmProtectedWithDiskPath(directory.toString());
+        browser.submitDialogAndAwaitClose("Schedule");
         browser.awaitText("#backups", "daily at 03:00", "Last backup");
         browser.awaitTrue("document.querySelectorAll('load-graph canvas').length === 4");
         browser.saveScreenshots("backups");
-        browser.submitAndAwaitClose("Remove schedule");
+        browser.submitDialogAndAwaitClose("Remove schedule");
 
         browser.click("Events");
         browser.fill("text", "revert");
@@ -105,7 +105,7 @@ class ConsoleWorkflowsTest {
         browser.saveScreenshots("storage");
         int orphanCount =
                 browser.evaluate("document.querySelectorAll('#orphans li').length").asInt();
-        browser.submitAndAwaitClose("Delete");
+        browser.submitDialogAndAwaitClose("Delete");
         browser.awaitTrue(
                 "document.querySelectorAll('#orphans li').length === " + (orphanCount - 1));
     }
@@ -113,14 +113,14 @@ class ConsoleWorkflowsTest {
     @Test
     void restoresDeletedVmAndHidesItsBackupsFromNewVmOfSameName() throws IOException {
         var guest = cluster.createVm("files", TestVm.Disk.MIRRORED);
-        guest.append("kept");
+        guest.appendLineToDisk("kept");
         browser.click("files");
         browser.awaitText("h1", "files is protected");
-        browser.submitAndAwaitClose("Schedule", "to", directory.toString());
+        browser.submitDialogAndAwaitClose("Schedule", "to", directory.toString());
         browser.awaitText("#backups", "Last backup");
-        browser.submitAndAwaitClose("Take snapshot", "as", "pre");
+        browser.submitDialogAndAwaitClose("Take snapshot", "as", "pre");
         browser.awaitText("#backups", "Revert");
-        browser.submitAndAwaitClose("Power off");
+        browser.submitDialogAndAwaitClose("Power off");
         browser.click("Delete…");
         browser.awaitText("dialog", "Backup schedule", "Snapshots");
         browser.click("Keep");
@@ -146,21 +146,21 @@ class ConsoleWorkflowsTest {
         browser.click("Show backups");
         browser.awaitText("#backups", "pre", "Full backup");
         browser.saveScreenshots("deleted-vm");
-        browser.submitAndAwaitClose("Restore");
+        browser.submitDialogAndAwaitClose("Restore");
         browser.awaitText("main", "Restore files", "done");
         RawApi.call(LAB.lab(), "POST", "/api/v1/vms/files/start", "");
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         assertThat(LAB.lab().get("/api/v1/vms/files/backups").orElseThrow()).hasSize(2);
     }
 
-    private void awaitDiskPathContains(String pathFragment) {
+    private void awaitNewVmProtectedWithDiskPath(String pathFragment) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.vm("new").at("/disks/0/path").asText())
                                 .as(() -> browser.text(".tasks"))
                                 .contains(pathFragment));
-        new DebianServer(LAB.lab(), "new", "").awaitProtected();
+        new DebianTestVm(LAB.lab(), "new", "").awaitProtected();
     }
 
     @Test
@@ -181,19 +181,19 @@ class ConsoleWorkflowsTest {
         browser.saveScreenshots("import");
 
         browser.click("Open old");
-        browser.submitAndAwaitClose("Add disk", "name", "data", "sizeMiB", "32M");
+        browser.submitDialogAndAwaitClose("Add disk", "name", "data", "sizeMiB", "32M");
         browser.awaitText("#devices", "Disk data", "32 MiB");
-        browser.submitAndAwaitClose("Add CD drive");
+        browser.submitDialogAndAwaitClose("Add CD drive");
         browser.awaitText("#devices", "CD drive cd1");
-        browser.submitAndAwaitClose("Edit NIC", "mac", "52:54:00:00:00:07");
+        browser.submitDialogAndAwaitClose("Edit NIC", "mac", "52:54:00:00:00:07");
         browser.awaitText("#devices", "52:54:00:00:00:07");
         browser.saveScreenshots("devices");
-        browser.submitDialog("Detach");
+        browser.openAndSubmitDialog("Detach");
         browser.awaitText("dialog[open]", "boot disk", "is detached");
         browser.click("Close");
-        browser.submitAndAwaitClose("Reorder", "order", "cd1, data");
+        browser.submitDialogAndAwaitClose("Reorder", "order", "cd1, data");
         browser.awaitText("#devices", "cd1, data");
-        browser.submitAndAwaitClose("Remove NIC");
+        browser.submitDialogAndAwaitClose("Remove NIC");
 
         assertThat(cluster.vm("old").path("disks")).hasSize(1);
         assertThat(cluster.vm("old").path("nics")).isEmpty();
@@ -204,7 +204,7 @@ class ConsoleWorkflowsTest {
                 "PUT",
                 "/api/v1/vms/old/cdroms/cd1",
                 "{\"image\": \"%s\"}".formatted(iso));
-        browser.submitAndAwaitClose("Boot once");
+        browser.submitDialogAndAwaitClose("Boot once");
         browser.awaitText("h1", "is protected");
     }
 
@@ -218,13 +218,13 @@ class ConsoleWorkflowsTest {
                     """
                             .formatted(name);
             assertThat(RawApi.call(lab, "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
-            browser.open(lab.api("alpha").resolve("/#/vm/" + name));
+            browser.open(lab.apiUri("alpha").resolve("/#/vm/" + name));
             browser.awaitText("h1", "is protected");
-            browser.submitAndAwaitClose(
+            browser.submitDialogAndAwaitClose(
                     "Edit", "apart", "pair", "after", name.equals("app") ? "db" : "");
         }
 
-        lab.kill("bravo");
+        lab.cutPower("bravo");
         try {
             browser.awaitText(".headline", "start before it");
             cluster.awaitRunning("db");
@@ -240,7 +240,7 @@ class ConsoleWorkflowsTest {
         browser.click("Administration");
         browser.awaitText("#spread", "From alpha to bravo");
         browser.saveScreenshots("spread");
-        browser.submitAndAwaitClose("Rebalance");
+        browser.submitDialogAndAwaitClose("Rebalance");
         browser.awaitText("#spread", "Spread VMs", "done", "No migration");
         assertThat(cluster.serverOf("db")).isNotEqualTo(cluster.serverOf("app"));
     }

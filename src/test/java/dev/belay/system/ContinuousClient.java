@@ -26,8 +26,8 @@ final class ContinuousClient implements AutoCloseable {
 
     private final Socket socket = new Socket();
     private final List<String> replies = new ArrayList<>();
-    private final CompletableFuture<Void> completion;
-    private volatile boolean finishing;
+    private final CompletableFuture<Void> senderDone;
+    private volatile boolean stopRequested;
 
     ContinuousClient(String address, int port) {
         try {
@@ -49,14 +49,14 @@ final class ContinuousClient implements AutoCloseable {
                         result.completeExceptionally(e);
                     }
                 });
-        completion = result;
+        senderDone = result;
     }
 
     private void exchangeLines() throws IOException {
         var in =
                 new BufferedReader(
                         new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
-        while (!finishing) {
+        while (!stopRequested) {
             socket.getOutputStream().write("line\n".getBytes(StandardCharsets.US_ASCII));
             var reply = in.readLine();
             if (reply == null) {
@@ -81,8 +81,8 @@ final class ContinuousClient implements AutoCloseable {
         var initialCount = replyCount();
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> {
-                    if (completion.isDone()) {
-                        completion.join();
+                    if (senderDone.isDone()) {
+                        senderDone.join();
                     }
                     return replyCount() > initialCount + count;
                 });
@@ -95,8 +95,8 @@ final class ContinuousClient implements AutoCloseable {
      * @throws CompletionException if the connection was lost
      */
     List<String> finish() {
-        finishing = true;
-        completion.join();
+        stopRequested = true;
+        senderDone.join();
         synchronized (this) {
             return List.copyOf(replies);
         }

@@ -43,7 +43,7 @@ class ControlPlaneLossTest {
         var epoch = cluster.epoch("web");
         var bootId = guest.bootId();
 
-        cluster.lab().kill("witness");
+        cluster.lab().cutPower("witness");
         awaitJournalWritable("journal is writable without the witness");
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(cluster.epoch("web")).isEqualTo(epoch);
@@ -66,7 +66,7 @@ class ControlPlaneLossTest {
         var leader = cluster.journalLeader();
         boolean runsOnLeader = leader.equals(cluster.serverOf("db"));
 
-        cluster.lab().kill(leader);
+        cluster.lab().cutPower(leader);
         if (runsOnLeader) {
             cluster.awaitNewerEpoch("db", epoch, guest);
         } else {
@@ -99,11 +99,11 @@ class ControlPlaneLossTest {
         electServerAsLeader();
         var initialQemus = qemus(vms);
 
-        cluster.lab().cut("alpha", "bravo", Lab.Direction.BOTH);
+        cluster.lab().cutNetwork("alpha", "bravo", Lab.Direction.BOTH);
         await().during(LINK_OUTAGE)
                 .atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> assertThat(qemus(vms)).isEqualTo(initialQemus));
-        cluster.lab().heal("alpha");
+        cluster.lab().healNetwork("alpha");
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         assertThat(qemus(vms)).isEqualTo(initialQemus);
         vms.forEach(cluster::deleteVm);
@@ -116,7 +116,7 @@ class ControlPlaneLossTest {
     private void electServerAsLeader() {
         await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3))
                 .until(() -> {
-                    cluster.lab().kill("witness");
+                    cluster.lab().cutPower("witness");
                     await().atMost(ClusterDriver.TIMEOUT)
                             .ignoreExceptions()
                             .until(() -> cluster.lab().servers().contains(cluster.journalLeader()));
@@ -133,16 +133,16 @@ class ControlPlaneLossTest {
     @Test
     void vmsRestartAfterClusterWidePowerCut() {
         var guest = cluster.createVm("phoenix", TestVm.Disk.SHARED);
-        assertThat(guest.append("before the power cut")).contains(1L);
+        assertThat(guest.appendLineToDisk("before the power cut")).contains(1L);
         var epoch = cluster.epoch("phoenix");
 
-        cluster.lab().nodes().forEach(cluster.lab()::kill);
+        cluster.lab().nodes().forEach(cluster.lab()::cutPower);
         assertThat(cluster.lab().serversRunning("phoenix")).isEmpty();
         cluster.lab().nodes().forEach(cluster.lab()::start);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
 
         cluster.awaitNewerEpoch("phoenix", epoch, guest);
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         cluster.assertSingleQemu("phoenix");
         cluster.deleteVm("phoenix");
     }
@@ -180,7 +180,7 @@ class ControlPlaneLossTest {
      * all of the server's VMs had stopped before the node exited.
      */
     private long gracefulShutdownCount(String server) {
-        try (var lines = Files.lines(cluster.lab().log(server))) {
+        try (var lines = Files.lines(cluster.lab().logFile(server))) {
             return lines.filter(line -> line.contains("no VMs are left")).count();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -191,18 +191,18 @@ class ControlPlaneLossTest {
      * Waits until the cluster can commit a decision, by creating a stopped VM and deleting it
      * again.
      */
-    private void awaitJournalWritable(String alias) {
-        await(alias)
+    private void awaitJournalWritable(String description) {
+        await(description)
                 .atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
-                        RawApi.call(cluster.lab(), "POST", "/api/v1/vms?start=false", spec("probe"))
+                        RawApi.call(cluster.lab(), "POST", "/api/v1/vms?start=false", minimalVmSpec("probe"))
                                         .status()
                                 == 201);
         RawApi.call(cluster.lab(), "DELETE", "/api/v1/vms/probe", "");
     }
 
-    static String spec(String name) {
+    static String minimalVmSpec(String name) {
         return """
         {"name": "%s", "cpus": 1, "memoryMiB": 64, "disks": [{"name": "root", "kind": "ephemeral", "sizeMiB": 8}]}
         """
@@ -210,8 +210,8 @@ class ControlPlaneLossTest {
     }
 
     /** Returns the specification of a VM that may run only on {@code server}. */
-    static String spec(String name, String server) {
-        return spec(name)
+    static String minimalVmSpecPinnedTo(String name, String server) {
+        return minimalVmSpec(name)
                 .replace("\"cpus\"", "\"placement\": {\"only\": [\"" + server + "\"]}, \"cpus\"");
     }
 }

@@ -26,7 +26,7 @@ class DampingSystemTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void disarmingDelaysFailoverUntilExpiryEvenIfWitnessCrashes() {
+    void failoverWaitsForEndOfDisarmPeriodEvenIfWitnessCrashes() {
         var guest = cluster.createVm("held", TestVm.Disk.EPHEMERAL);
         var originalServer = cluster.serverOf("held");
         var epoch = cluster.epoch("held");
@@ -38,11 +38,11 @@ class DampingSystemTest {
                         "{\"forSeconds\": 25, \"reason\": \"new switch\", \"by\": \"ada\"}");
         assertThat(response.status()).as("%s", response).isEqualTo(200);
         var disarmedUntil = Instant.parse(response.body().path("until").asText());
-        awaitExplanation("held", "by ada: new switch");
+        awaitVmExplanation("held", "by ada: new switch");
 
-        cluster.lab().crash("witness");
+        cluster.lab().crashNodeProcess("witness");
         cluster.lab().awaitReady("witness", ClusterDriver.TIMEOUT);
-        cluster.lab().kill(originalServer);
+        cluster.lab().cutPower(originalServer);
         var killedAt = Instant.now();
         cluster.awaitNewerEpoch("held", epoch, guest);
 
@@ -72,7 +72,7 @@ class DampingSystemTest {
         var flappingServer = cluster.lab().servers().getFirst();
         while (!cluster.node(flappingServer).path("state").asText().equals("quarantined")) {
             assertThat(cluster.node(flappingServer).path("incarnation").asLong()).isLessThan(10);
-            cluster.lab().kill(flappingServer);
+            cluster.lab().cutPower(flappingServer);
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() ->
@@ -84,7 +84,7 @@ class DampingSystemTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->
-                        assertThat(explanations(flappingServer))
+                        assertThat(serverExplanations(flappingServer))
                                 .allSatisfy(explanation ->
                                         assertThat(explanation)
                                                 .contains(
@@ -95,11 +95,11 @@ class DampingSystemTest {
         assertThat(cluster.serverOf("any")).isEqualTo(cluster.otherServer(flappingServer));
         cluster.deleteVm("any");
 
-        var spec = ControlPlaneLossTest.spec("pinned", flappingServer);
+        var spec = ControlPlaneLossTest.minimalVmSpecPinnedTo("pinned", flappingServer);
         assertThat(RawApi.call(cluster.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
         cluster.awaitRunning("pinned");
         assertThat(cluster.serverOf("pinned")).isEqualTo(flappingServer);
-        awaitExplanation("pinned", "server is quarantined");
+        awaitVmExplanation("pinned", "server is quarantined");
         cluster.postServerAction(flappingServer, "/release");
         cluster.deleteVm("pinned");
     }
@@ -114,7 +114,7 @@ class DampingSystemTest {
         var guest = cluster.createVm(name, disk);
         var bootId = guest.bootId();
         var evacuatedServer = cluster.serverOf(name);
-        try (var counterClient = new ContinuousClient(guest.address(), 7);
+        try (var echoClient = new ContinuousClient(guest.address(), 7);
                 var diskWriter = new ContinuousClient(guest.address(), 8)) {
             await().atMost(ClusterDriver.TIMEOUT).until(() -> diskWriter.replyCount() > 20);
             cluster.postServerAction(evacuatedServer, "/maintenance");
@@ -122,12 +122,12 @@ class DampingSystemTest {
             var repliesBefore = diskWriter.replyCount();
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> diskWriter.replyCount() > repliesBefore + 50);
-            var replies = counterClient.finish();
+            var replies = echoClient.finish();
             assertThat(replies.getLast())
                     .as("no lost or duplicate replies")
                     .startsWith(replies.size() + " ");
             int acknowledged = diskWriter.finish().size();
-            assertThat(guest.lineCount()).isBetween((long) acknowledged, acknowledged + 1L);
+            assertThat(guest.diskLineCount()).isBetween((long) acknowledged, acknowledged + 1L);
         }
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(cluster.serverOf(name)).isEqualTo(cluster.otherServer(evacuatedServer));
@@ -137,8 +137,8 @@ class DampingSystemTest {
     }
 
     /** Returns each node's explanation of the server's state. */
-    private List<String> explanations(String server) {
-        return cluster.lab().apis().stream()
+    private List<String> serverExplanations(String server) {
+        return cluster.lab().apiUris().stream()
                 .map(api ->
                         RawApi.call(api, "GET", "/api/v1/servers/" + server, "")
                                 .body()
@@ -156,7 +156,7 @@ class DampingSystemTest {
                 .orElseThrow();
     }
 
-    private void awaitExplanation(String vm, String expectedText) {
+    private void awaitVmExplanation(String vm, String expectedText) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->

@@ -25,7 +25,7 @@ class DebianServerTest {
 
     @Test
     void keepsWritesAcrossLevelChangesFailoverAndRestore(@TempDir Path directory) throws Exception {
-        var vm = DebianServer.create(LAB.lab(), "files", "uefi");
+        var vm = DebianTestVm.create(LAB.lab(), "files", "uefi");
         assertThat(
                         vm.run(
                                 "ls -d /sys/firmware/efi; readlink -f /sys/block/sda /sys/class/net/eth0/device/driver"))
@@ -41,21 +41,21 @@ class DebianServerTest {
 
             assertThat(vm.postAction("/protect?level=system").status()).isEqualTo(202);
             LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
-            long linesBefore = writer.replyCount();
+            long linesBeforeBackup = writer.replyCount();
             var backup = Path.of(vm.backUp(directory).path("folder").asText());
-            long linesAfter = writer.replyCount();
-            assertThat(linesAfter).as("guest wrote during the backup").isGreaterThan(linesBefore);
+            long linesAfterBackup = writer.replyCount();
+            assertThat(linesAfterBackup).as("guest wrote during the backup").isGreaterThan(linesBeforeBackup);
 
             LAB.lab().awaitLockstep(vm.name(), ClusterDriver.TIMEOUT);
-            LAB.lab().kill(cluster.serverOf(vm.name()));
+            LAB.lab().cutPower(cluster.serverOf(vm.name()));
             writer.awaitMoreReplies(20);
             var replies = writer.finish();
             assertThat(replies.getLast()).isEqualTo(Integer.toString(replies.size()));
-            assertThat(vm.guest().lineCount()).isEqualTo(replies.size());
+            assertThat(vm.guest().diskLineCount()).isEqualTo(replies.size());
 
-            var restoredVm = DebianServer.restore(LAB.lab(), "restored", backup);
-            long restoredLines = restoredVm.guest().lineCount();
-            assertThat(restoredLines).isBetween(linesBefore, linesAfter);
+            var restoredVm = DebianTestVm.restore(LAB.lab(), "restored", backup);
+            long restoredLines = restoredVm.guest().diskLineCount();
+            assertThat(restoredLines).isBetween(linesBeforeBackup, linesAfterBackup);
             assertThat(restoredVm.run("md5sum </data/log"))
                     .isEqualTo(vm.run("head -n %d /data/log | md5sum".formatted(restoredLines)));
             assertThat(restoredVm.run(OS_CHECKSUM_COMMAND)).isEqualTo(osChecksum);
@@ -67,7 +67,7 @@ class DebianServerTest {
      * Checks that the guest agent reports the guest's IP address, and that the agent can shut down
      * a guest that ignores the power button.
      */
-    private void checkGuestAgent(DebianServer vm) throws Exception {
+    private void checkGuestAgent(DebianTestVm vm) throws Exception {
         assertThat(
                         RawApi.call(LAB.lab(), "GET", "/api/v1/vms/" + vm.name() + "/addresses", "")
                                 .body()
@@ -81,7 +81,7 @@ class DebianServerTest {
                 .until(() -> cluster.vm(vm.name()).path("state").asText().equals("Stopped"));
     }
 
-    private void migrate(DebianServer vm) {
+    private void migrate(DebianTestVm vm) {
         var target = cluster.otherServer(cluster.serverOf(vm.name()));
         var response = vm.postAction("/move?to=" + target);
         assertThat(response.status()).as(response.errorText()).isEqualTo(202);

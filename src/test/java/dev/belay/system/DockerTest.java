@@ -35,7 +35,7 @@ class DockerTest {
     }
 
     /** Runs a test script, and asserts that all of its checks pass. */
-    private static String run(String script) throws IOException {
+    private static String runTestScript(String script) throws IOException {
         return Script.run(
                 "env",
                 "IMAGES=" + WORK_DIRECTORY,
@@ -46,27 +46,27 @@ class DockerTest {
 
     @Test
     void containerFailureIsHandledLikeMachineFailure() throws IOException {
-        run("failures.sh");
+        runTestScript("failures.sh");
     }
 
     @Test
     void capturedClusterTrafficContainsNoGuestDataOrSecrets() throws IOException {
-        run("capture.sh");
+        runTestScript("capture.sh");
     }
 
     @Test
-    void containersJoinEncryptedClusterCreatedByPackageInstall() throws IOException {
-        run("join.sh");
+    void containersJoinEncryptedClusterInstalledFromPackage() throws IOException {
+        runTestScript("join.sh");
     }
 
     @Test
     void vmKeepsRunningWhileContainersAreUpdatedFromLastRelease() throws IOException {
-        run("update.sh");
+        runTestScript("update.sh");
     }
 
     @Test
-    void vmsRunUnconfinedAndDoctorListsMissingCapabilities() throws IOException {
-        assertThat(run("unconfined.sh"))
+    void missingCapabilitiesCauseUnconfinedVmsAndDoctorWarning() throws IOException {
+        assertThat(runTestScript("unconfined.sh"))
                 .contains(
                         "missing capabilities: DAC_OVERRIDE, KILL, SETGID, SETPCAP, SETUID",
                         "--cap-add");

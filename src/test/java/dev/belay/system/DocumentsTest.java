@@ -58,7 +58,7 @@ class DocumentsTest {
         assertThat(testClassNames()).containsAll(mentionedTests);
     }
 
-    private static Stream<Path> files(Path directory) {
+    private static Stream<Path> walk(Path directory) {
         try {
             return Files.walk(directory);
         } catch (IOException e) {
@@ -72,7 +72,7 @@ class DocumentsTest {
             return Stream.concat(Stream.of(ROOT), modules)
                     .map(module -> module.resolve("src/test/java"))
                     .filter(Files::isDirectory)
-                    .flatMap(DocumentsTest::files)
+                    .flatMap(DocumentsTest::walk)
                     .map(file -> file.getFileName().toString())
                     .filter(name -> name.endsWith("Test.java"))
                     .map(name -> name.replace(".java", ""))

@@ -22,7 +22,7 @@ final class Eavesdropper {
         this.lab = lab;
         var subnetOctet = lab.clusterAddress("alpha").split("\\.")[2];
         assertThat(
-                        runInSwitch(
+                        runInSwitchNamespace(
                                 "ip",
                                 "address",
                                 "replace",
@@ -60,7 +60,7 @@ final class Eavesdropper {
     }
 
     private long packetCount(String ruleComment) throws IOException {
-        var process = startInSwitch("nft", "list", "table", "bridge", "ear");
+        var process = startInSwitchNamespace("nft", "list", "table", "bridge", "ear");
         var rules = new String(process.getInputStream().readAllBytes());
         return rules.lines()
                 .filter(line -> line.contains('"' + ruleComment + '"'))
@@ -74,7 +74,7 @@ final class Eavesdropper {
      * Returns whether a node's port accepts a connection from an outsider on the cluster network.
      */
     boolean canConnect(String node, int port) {
-        return runInSwitch(
+        return runInSwitchNamespace(
                         "timeout",
                         "1",
                         "bash",
@@ -83,9 +83,9 @@ final class Eavesdropper {
                 == 0;
     }
 
-    private int runInSwitch(String... command) {
+    private int runInSwitchNamespace(String... command) {
         try {
-            var process = startInSwitch(command);
+            var process = startInSwitchNamespace(command);
             assertThat(process.waitFor(10, TimeUnit.SECONDS)).isTrue();
             return process.exitValue();
         } catch (IOException e) {
@@ -97,7 +97,7 @@ final class Eavesdropper {
     }
 
     private void loadRules(String rules) throws IOException {
-        var process = startInSwitch("nft", "-f", "-");
+        var process = startInSwitchNamespace("nft", "-f", "-");
         try (var input = process.outputWriter()) {
             input.write(rules);
         }
@@ -105,7 +105,7 @@ final class Eavesdropper {
         assertThat(process.onExit().join().exitValue()).as(output).isZero();
     }
 
-    private Process startInSwitch(String... command) throws IOException {
+    private Process startInSwitchNamespace(String... command) throws IOException {
         var args = new java.util.ArrayList<>(List.of("ip", "netns", "exec", lab.switchNamespace()));
         args.addAll(List.of(command));
         return new ProcessBuilder(args).redirectErrorStream(true).start();

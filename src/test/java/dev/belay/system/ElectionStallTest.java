@@ -24,7 +24,7 @@ class ElectionStallTest {
     @Test
     void leaseOutlastsWorstStallPlusTwoRenewalIntervals() throws IOException {
         var defaults = ConfigFactory.parseResources("belay-defaults.conf").resolve();
-        var lease = defaults.getDuration("belay.lease.duration");
+        var leaseDuration = defaults.getDuration("belay.lease.duration");
         var renewInterval = defaults.getDuration("belay.lease.renew-interval");
 
         var report =
@@ -34,18 +34,18 @@ class ElectionStallTest {
                         defaults.getDuration("belay.journal.election-timeout-max"));
 
         assertThat(report.stalls()).hasSize(2 * ROUNDS);
-        var validStalls =
+        var stallsOnResponsiveHost =
                 report.stalls().stream().filter(ElectionStalls.Stall::isHostResponsive).toList();
-        assertThat(validStalls)
+        assertThat(stallsOnResponsiveHost)
                 .allSatisfy(stall -> {
-                    var requiredLease = stall.worst().plus(renewInterval.multipliedBy(2));
+                    var requiredLease = stall.maxLatency().plus(renewInterval.multipliedBy(2));
                     assertThat(requiredLease)
                             .as(
                                     "%s and two renewals; voter logs:\n%s",
                                     stall, String.join("\n", report.recentLogLines()))
-                            .isLessThan(lease);
+                            .isLessThan(leaseDuration);
                 });
-        assumeThat(validStalls)
+        assumeThat(stallsOnResponsiveHost)
                 .as("stalls on a responsive host, out of %s", report.stalls())
                 .extracting(ElectionStalls.Stall::fault)
                 .contains(ElectionStalls.LeaderFault.values());

@@ -34,11 +34,11 @@ class FastPathTest {
                 "-c",
                 "../../belay vm $0 --api $1; echo exit $?",
                 args,
-                lab.apis().getFirst().toString());
+                lab.apiUris().getFirst().toString());
     }
 
     @Test
-    void supportsVerifyAndBackupAndFailsOverWhenDiskHangs(@TempDir Path backups)
+    void backsUpAndVerifiesThenFailsOverWhenDiskHangs(@TempDir Path backupDirectory)
             throws IOException {
         var labVm =
                 lab.createVm(
@@ -49,35 +49,35 @@ class FastPathTest {
                                 .withBootTimeout(ClusterDriver.TIMEOUT));
         var mirroredVm = new MirroredVmDriver(cluster, VM, new GuestClient(labVm.address()));
         mirroredVm.awaitMirrored();
-        var server = cluster.serverOf(VM);
-        var mirrorServer = cluster.otherServer(server);
+        var primaryServer = cluster.serverOf(VM);
+        var mirrorServer = cluster.otherServer(primaryServer);
 
         assertThat(runVmCommand("protect fast --level system")).contains("fastPath", "exit 1");
-        assertThat(runVmCommand("backup fast --to " + backups))
+        assertThat(runVmCommand("backup fast --to " + backupDirectory))
                 .contains("on server " + mirrorServer, "exit 0");
-        try (var mirrorDisk =
+        try (var mirrorDiskToCorrupt =
                 new RandomAccessFile(
                         lab.disksDirectory(mirrorServer).resolve("legs/fast/data.raw").toFile(),
                         "rws")) {
-            mirrorDisk.seek(mirrorDisk.length() - (1 << 20));
-            mirrorDisk.write(1);
+            mirrorDiskToCorrupt.seek(mirrorDiskToCorrupt.length() - (1 << 20));
+            mirrorDiskToCorrupt.write(1);
         }
         assertThat(runVmCommand("verify fast --no-repair"))
                 .contains("at least 512 bytes", "exit 1");
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> runVmCommand("show fast").contains("The disk copies of fast differ"));
         assertThat(runVmCommand("verify fast"))
-                .contains("Repaired from the copy on " + server, "exit 0");
+                .contains("Repaired from the copy on " + primaryServer, "exit 0");
         mirroredVm.awaitMirrored();
         assertThat(runVmCommand("verify fast")).contains("are identical", "exit 0");
 
         long epoch = cluster.epoch(VM);
         mirroredVm.assertKeepsWrites(() -> {
-            lab.fail(server, ComponentFault.DISK_HANG);
+            lab.injectFault(primaryServer, ComponentFault.DISK_HANG);
             cluster.awaitNewerEpoch(VM, epoch, mirroredVm.guest());
         });
         assertThat(cluster.serverOf(VM)).isEqualTo(mirrorServer);
-        assertThat(runVmCommand("backup fast --to " + backups))
+        assertThat(runVmCommand("backup fast --to " + backupDirectory))
                 .contains("only from its mirror", "exit 1");
         assertThat(runVmCommand("verify fast")).contains("both disk copies in sync", "exit 1");
     }

@@ -28,18 +28,18 @@ class FenceAgentTest {
             var guest = cluster.createVm(VM, TestVm.Disk.SHARED);
             var originalServer = cluster.serverOf(VM);
             var epoch = cluster.epoch(VM);
-            try (var history = VmHistoryChecker.start(lab, VM, guest, TestVm.Disk.SHARED)) {
+            try (var historyChecker = VmHistoryChecker.start(lab, VM, guest, TestVm.Disk.SHARED)) {
                 // The server is still up and running the VM when the agent is invoked.
-                lab.cut(originalServer, Lab.Direction.BOTH);
+                lab.cutNetwork(originalServer, Lab.Direction.BOTH);
                 cluster.awaitNewerEpoch(VM, epoch, guest);
 
                 assertThat(failoverSteps(cluster))
                         .anyMatch(step -> step.contains("powered the server off"));
                 assertThat(lab.processIds(originalServer)).isEmpty();
-                lab.heal(originalServer);
+                lab.healNetwork(originalServer);
                 lab.start(originalServer);
                 lab.awaitReady(ClusterDriver.TIMEOUT);
-                history.check();
+                historyChecker.check();
             }
         }
     }
@@ -77,7 +77,7 @@ class FenceAgentTest {
             var originalServer = cluster.serverOf(VM);
             var epoch = cluster.epoch(VM);
 
-            lab.cut(originalServer, Lab.Direction.BOTH);
+            lab.cutNetwork(originalServer, Lab.Direction.BOTH);
             cluster.awaitNewerEpoch(VM, epoch, guest);
 
             assertThat(failoverSteps(cluster))
@@ -88,10 +88,10 @@ class FenceAgentTest {
             assertThat(lab.processIds(originalServer)).isNotEmpty();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(lab.runningQemus(VM))
+                            assertThat(lab.unpausedQemus(VM))
                                     .extracting(Lab.Qemu::node)
                                     .containsExactly(cluster.otherServer(originalServer)));
-            lab.heal(originalServer);
+            lab.healNetwork(originalServer);
             lab.awaitReady(ClusterDriver.TIMEOUT);
             cluster.assertSingleQemu(VM);
         }
@@ -101,7 +101,7 @@ class FenceAgentTest {
         var options =
                 LabOptions.of("fence", 2, 1)
                         .withStartupTimeout(ClusterDriver.TIMEOUT)
-                        .withFence(behavior)
+                        .withFenceAgents(behavior)
                         .withSettings("belay.fencing.after-silence = 1s")
                         .boundToThisProcess();
         return Lab.up(options);
@@ -111,7 +111,7 @@ class FenceAgentTest {
         var cluster = new ClusterDriver(lab);
         var guest = cluster.createVm(VM, TestVm.Disk.EPHEMERAL);
         var epoch = cluster.epoch(VM);
-        lab.kill(cluster.serverOf(VM));
+        lab.cutPower(cluster.serverOf(VM));
         cluster.awaitNewerEpoch(VM, epoch, guest);
         cluster.assertSingleQemu(VM);
         return failoverSteps(cluster);

@@ -34,7 +34,7 @@ class FenceContainerTest {
 
     @BeforeEach
     void setUp() throws IOException {
-        Script.installFake(directory, "socat", FAKE_SOCAT);
+        Script.installFakeProgram(directory, "socat", FAKE_SOCAT);
         Files.writeString(directory.resolve("secret"), SECRET + "\n");
         Files.writeString(directory.resolve("token"), TOKEN + "\n");
     }

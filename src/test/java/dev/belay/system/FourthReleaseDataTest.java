@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("smoke")
 class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.3.0");
-    private static final Instant RESTART_TIME = Instant.parse("2026-12-31T01:00:00Z");
+    private static final Instant SIMULATED_RESTART_TIME = Instant.parse("2026-12-31T01:00:00Z");
 
     // These two paths must not change, because the recorded cluster log refers to files under them.
     private static final Path LAB_HOME = Path.of("/var/tmp/belay-recording");
@@ -34,13 +34,13 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
     @TempDir static Path directory;
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("gold", FourthReleaseDataTest::options);
+    static final LabExtension LAB = new LabExtension("gold", FourthReleaseDataTest::restoreRecordedCluster);
 
     FourthReleaseDataTest() {
         super(LAB, RECORDING);
     }
 
-    private static LabOptions options(LabOptions options) {
+    private static LabOptions restoreRecordedCluster(LabOptions options) {
         try {
             Script.run("rm", "-rf", SHARED_DIRECTORY.toString());
             Files.createDirectory(SHARED_DIRECTORY);
@@ -56,7 +56,7 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
         return RECORDING
                 .unpack(options, directory)
                 .withHome(LAB_HOME)
-                .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
+                .withEnvironment(RecordedTime.environment(SIMULATED_RESTART_TIME, directory));
     }
 
     @AfterAll
@@ -66,17 +66,17 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void listsSameBackupsSnapshotsAndDisks() {
-        awaitThat(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
-        awaitThat(() ->
+        assertEventually(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
+        assertEventually(() ->
                 assertContainsJson(
                         get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
         // The recording also lists alpha, which could read bravo's disk at the time. In this test
         // it cannot.
         var expectedBackups = RECORDING.json("backups-twin.json");
         ((ObjectNode) expectedBackups.path(0)).putArray("servers").add("bravo");
-        awaitThat(() -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));
+        assertEventually(() -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));
         for (var vm : List.of("web", "twin", "vault")) {
-            awaitThat(() ->
+            assertEventually(() ->
                     assertThat(describeDiskFiles(vm, get("/api/v1/disks")))
                             .isNotEmpty()
                             .isEqualTo(describeDiskFiles(vm, RECORDING.json("files.json"))));
@@ -91,7 +91,7 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
                         new GuestClient(get("/api/v1/vms/vault").path("address").asText()),
                         List.of("recorded"));
 
-        awaitThat(() ->
+        assertEventually(() ->
                 onGuestNetwork(() -> {
                     tpm.assertSecretsReadable();
                     return true;
@@ -120,6 +120,6 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
                 vm,
                 backup,
                 "--yes",
-                "--api=" + LAB.lab().api("witness"));
+                "--api=" + LAB.lab().apiUri("witness"));
     }
 }

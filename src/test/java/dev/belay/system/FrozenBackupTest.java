@@ -20,7 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Checks that a backup freezes the file system of a busy Debian guest, and thaws it afterward. */
 @Tag("backup")
 class FrozenBackupTest {
-    private static final String VM = "frozen";
+    private static final String VM_NAME = "frozen";
 
     /**
      * The offset of {@code s_feature_incompat} in the ext4 superblock. A flag in this field shows
@@ -30,11 +30,11 @@ class FrozenBackupTest {
 
     private static final int NEEDS_RECOVERY_FLAG = 4;
 
-    @RegisterExtension static final LabExtension LAB = new LabExtension(VM);
+    @RegisterExtension static final LabExtension LAB = new LabExtension(VM_NAME);
 
     @Test
     void backupHasConsistentFileSystemAndGuestResumes(@TempDir Path directory) throws Exception {
-        var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
+        var guest = DebianGuest.create(LAB.lab(), VM_NAME, System.err::println);
 
         var responseLines = backUp(directory);
 
@@ -69,10 +69,10 @@ class FrozenBackupTest {
     }
 
     private static List<String> backUp(Path directory) throws IOException, InterruptedException {
-        var path = "/api/v1/vms/%s/backup?to=%s".formatted(VM, directory);
+        var path = "/api/v1/vms/%s/backup?to=%s".formatted(VM_NAME, directory);
         try (var client = HttpClient.newHttpClient()) {
             var request =
-                    HttpRequest.newBuilder(LAB.lab().apis().getFirst().resolve(path))
+                    HttpRequest.newBuilder(LAB.lab().apiUris().getFirst().resolve(path))
                             .POST(BodyPublishers.noBody())
                             .build();
             return client.send(request, BodyHandlers.ofString()).body().lines().toList();

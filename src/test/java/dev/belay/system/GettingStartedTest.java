@@ -29,10 +29,10 @@ class GettingStartedTest {
     void newUserCanSetUpClusterAndRestoreVmFromBackup() throws IOException {
         try (var machines = new BareMachines(directory, Map.of())) {
             formCluster(machines);
-            var invitation = machines.run("alpha", "belay user add ada --role admin");
-            assertThat(invitation).contains("https://10.98.0.11:7350/");
+            var userAddOutput = machines.run("alpha", "belay user add ada --role admin");
+            assertThat(userAddOutput).contains("https://10.98.0.11:7350/");
             createVm(machines);
-            logInWithInvitation(invitation);
+            logInWithInvitation(userAddOutput);
             backUpAndRestore(machines);
             revertToSnapshot(machines);
         }
@@ -40,10 +40,10 @@ class GettingStartedTest {
 
     private static void formCluster(BareMachines machines) throws IOException {
         var initOutput = machines.run("alpha", "belay init");
-        assertThat(machines.run("bravo", find("belay join .*", initOutput).group()))
+        assertThat(machines.run("bravo", firstMatch("belay join .*", initOutput).group()))
                 .contains("bravo is up");
         var addOutput = machines.run("alpha", "belay server add");
-        assertThat(machines.run("witness", find("belay join .*", addOutput).group() + " --witness"))
+        assertThat(machines.run("witness", firstMatch("belay join .*", addOutput).group() + " --witness"))
                 .contains("witness is up");
     }
 
@@ -69,8 +69,8 @@ class GettingStartedTest {
         await().atMost(ClusterDriver.TIMEOUT).until(GUEST::isReachable);
     }
 
-    private void logInWithInvitation(String invitation) throws IOException {
-        var loginCommand = find("belay login (\\S+) (\\S+)", invitation);
+    private void logInWithInvitation(String userAddOutput) throws IOException {
+        var loginCommand = firstMatch("belay login (\\S+) (\\S+)", userAddOutput);
         try (var browser = new Browser(Files.createDirectory(directory.resolve("browser")))) {
             browser.open(URI.create("https://" + loginCommand.group(1)));
             browser.click("Use an invitation code");
@@ -94,7 +94,7 @@ class GettingStartedTest {
         browser.awaitText("main", "metrics", "invited until");
         browser.saveScreenshots("admin");
 
-        browser.submitDialog(
+        browser.openAndSubmitDialog(
                 "Change password",
                 "password",
                 "wrong",
@@ -111,16 +111,16 @@ class GettingStartedTest {
         browser.fill("password", "battery staple");
         browser.click("Log in");
 
-        var code = submitAndReadResult(browser, "Reset password");
+        var invitationCode = submitAndReadResult(browser, "Reset password");
         browser.click("Use an invitation code");
-        browser.fill("invitation", code);
+        browser.fill("invitation", invitationCode);
         browser.fill("password", "a third one");
         browser.click("Log in");
         browser.awaitText("main", "logged in as ada");
     }
 
-    private static String submitAndReadResult(Browser browser, String button, String... fields) {
-        browser.submitDialog(button, fields);
+    private static String submitAndReadResult(Browser browser, String button, String... namesAndValues) {
+        browser.openAndSubmitDialog(button, namesAndValues);
         browser.awaitText("dialog", "Close");
         var text = browser.text("dialog .copy");
         browser.click("Close");
@@ -128,20 +128,20 @@ class GettingStartedTest {
     }
 
     private void backUpAndRestore(BareMachines machines) throws IOException {
-        var backups = Files.createDirectory(directory.resolve("backups"));
-        assertThat(GUEST.append("before the backup")).contains(1L);
-        var backupOutput = machines.run("alpha", "belay vm backup web --to " + backups);
-        assertThat(GUEST.append("after the backup")).contains(2L);
+        var backupDirectory = Files.createDirectory(directory.resolve("backups"));
+        assertThat(GUEST.appendLineToDisk("before the backup")).contains(1L);
+        var backupOutput = machines.run("alpha", "belay vm backup web --to " + backupDirectory);
+        assertThat(GUEST.appendLineToDisk("after the backup")).contains(2L);
         var bootId = GUEST.bootId().orElseThrow();
 
         machines.run(
                 "alpha",
                 "belay vm restore --replace "
-                        + find(backups + "/web-[-\\d]+", backupOutput).group());
+                        + firstMatch(backupDirectory + "/web-[-\\d]+", backupOutput).group());
 
         await().atMost(ClusterDriver.TIMEOUT).until(GUEST::isReachable);
         assertThat(GUEST.bootId().orElseThrow()).isNotEqualTo(bootId);
-        assertThat(GUEST.lineCount()).as("lines on the restored disk").isEqualTo(1);
+        assertThat(GUEST.diskLineCount()).as("lines on the restored disk").isEqualTo(1);
     }
 
     /**
@@ -154,13 +154,13 @@ class GettingStartedTest {
         assertThat(machines.run("alpha", "belay vm snapshots web"))
                 .contains("bravo")
                 .doesNotContain("alpha");
-        assertThat(GUEST.append("after the snapshot")).contains(2L);
+        assertThat(GUEST.appendLineToDisk("after the snapshot")).contains(2L);
 
         machines.run("alpha", "belay vm revert web one --yes --wait");
 
         awaitProtectedOn(machines, "bravo");
         await().atMost(ClusterDriver.TIMEOUT).until(GUEST::isReachable);
-        assertThat(GUEST.lineCount()).as("lines on the reverted disk").isEqualTo(1);
+        assertThat(GUEST.diskLineCount()).as("lines on the reverted disk").isEqualTo(1);
     }
 
     private static void awaitProtectedOn(BareMachines machines, String server) {
@@ -170,7 +170,7 @@ class GettingStartedTest {
                                 .containsPattern(" PROTECTED +" + server));
     }
 
-    private static MatchResult find(String pattern, String output) {
+    private static MatchResult firstMatch(String pattern, String output) {
         return Pattern.compile(pattern)
                 .matcher(output)
                 .results()

@@ -38,14 +38,14 @@ record GuestClient(String address, int timeoutMillis) {
      * Appends a line to the guest's data file, which the guest syncs to disk before it replies.
      * Returns the line number if the write was acknowledged.
      */
-    Optional<Long> append(String line) {
+    Optional<Long> appendLineToDisk(String line) {
         return request(8, line).map(Long::parseLong);
     }
 
     /**
      * Returns the number of lines in the guest's data file, or -1 if the guest does not respond.
      */
-    long lineCount() {
+    long diskLineCount() {
         return request(8, "?").map(line -> Long.parseLong(line.split(" ")[0])).orElse(-1L);
     }
 
@@ -81,7 +81,7 @@ record GuestClient(String address, int timeoutMillis) {
     /**
      * Runs a shell command in the guest, which must have been booted with {@code belay.shell=10}.
      */
-    String shell(String command) throws IOException {
+    String runShell(String command) throws IOException {
         try (var socket = new Socket(address, 10)) {
             socket.setSoTimeout((int) ClusterDriver.TIMEOUT.toMillis());
             socket.getOutputStream()

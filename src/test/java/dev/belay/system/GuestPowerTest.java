@@ -27,7 +27,7 @@ class GuestPowerTest {
     void wakesGuestThatSuspendsItself(@TempDir Path directory) throws IOException {
         // This boot sector sets no ACPI resume vector, so it runs again from the start when the
         // guest wakes up.
-        var program =
+        var bootSector =
                 HexFormat.of()
                         .parseHex(
                                 "b060e670e4713c5a740e" // If a flag in CMOS is set, jump to "awake".
@@ -40,7 +40,7 @@ class GuestPowerTest {
                 Files.write(
                         directory.resolve("sleeper.img"),
                         ByteBuffer.allocate(1 << 20)
-                                .put(program)
+                                .put(bootSector)
                                 .putShort(510, (short) 0x55AA)
                                 .array());
         var spec =
@@ -67,7 +67,7 @@ class GuestPowerTest {
             LAB.lab().awaitLockstep("web", ClusterDriver.TIMEOUT);
             var previousBootId =
                     await().atMost(ClusterDriver.TIMEOUT).until(guest::bootId, Optional::isPresent);
-            assertThat(guest.append("kept")).isPresent();
+            assertThat(guest.appendLineToDisk("kept")).isPresent();
 
             var response =
                     RawApi.call(
@@ -79,7 +79,7 @@ class GuestPowerTest {
                             guest::bootId,
                             bootId -> bootId.isPresent() && !bootId.equals(previousBootId));
         }
-        assertThat(guest.lineCount()).isEqualTo(2);
+        assertThat(guest.diskLineCount()).isEqualTo(2);
         cluster.deleteVm("web");
     }
 }

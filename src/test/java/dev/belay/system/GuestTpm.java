@@ -21,7 +21,7 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
     /**
      * Seals a new secret with TPM2_CreatePrimary, and makes it persistent with TPM2_EvictControl.
      */
-    void seal() throws IOException {
+    void sealNewSecret() throws IOException {
         var secret = UUID.randomUUID().toString();
         var sensitiveData =
                 withLengthPrefix(
@@ -52,16 +52,16 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
     }
 
     void assertSecretsReadable() throws IOException {
-        for (int k = 0; k < secrets.size(); k++) {
+        for (int i = 0; i < secrets.size(); i++) {
             assertThat(
                             new String(
                                     HEX.parseHex(
                                             sendWithSession(
                                                     "0000015e"
-                                                            + persistentHandle(k)
+                                                            + persistentHandle(i)
                                                             + EMPTY_PASSWORD_AUTH)),
                                     StandardCharsets.ISO_8859_1))
-                    .contains(secrets.get(k));
+                    .contains(secrets.get(i));
         }
     }
 
@@ -80,7 +80,7 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
     /** Returns the response without its header. */
     private String send(String tag, String command) throws IOException {
         var response =
-                guest.shell(
+                guest.runShell(
                                 "echo %s%08x%s | xxd -r -p >/tmp/command; exec 3<>/dev/tpm0; dd if=/tmp/command bs=4k >&3; dd bs=4k count=1 <&3 | xxd -p"
                                         .formatted(tag, 6 + command.length() / 2, command))
                         .replace(" ", "");

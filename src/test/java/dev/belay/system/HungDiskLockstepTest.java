@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("disks")
 class HungDiskLockstepTest {
-    private static final String HUNG_SERVER = "alpha";
+    private static final String SERVER_WITH_HUNG_DISK = "alpha";
     private static final String HEALTHY_SERVER = "bravo";
 
     @RegisterExtension
@@ -23,13 +23,13 @@ class HungDiskLockstepTest {
             new LabExtension(
                     "stilldisk", options -> options.withSettings("belay.node.disks-dir = \"\""));
 
-    private static LabNodeDirectory disk;
+    private static LabNodeDirectory dataDirectory;
     private static LockstepVmDriver lockstepVm;
 
     @BeforeAll
     static void createVm() throws Exception {
-        disk = new LabNodeDirectory(LAB.lab(), HUNG_SERVER, LAB.lab().dataDirectory(HUNG_SERVER));
-        disk.runWithNodeStopped(
+        dataDirectory = new LabNodeDirectory(LAB.lab(), SERVER_WITH_HUNG_DISK, LAB.lab().dataDirectory(SERVER_WITH_HUNG_DISK));
+        dataDirectory.runWithNodeStopped(
                 """
                 truncate -s 512M $0.img && mkfs.ext4 -q $0.img
                 mv $0 $0.moved && mkdir $0
@@ -41,14 +41,14 @@ class HungDiskLockstepTest {
     }
 
     @AfterAll
-    static void closeClient() {
+    static void closeVmDriver() {
         if (lockstepVm != null) {
             lockstepVm.close();
         }
     }
 
     @AfterEach
-    void restoreProtection() {
+    void restoreHealth() {
         lockstepVm.restoreHealth();
     }
 
@@ -60,7 +60,7 @@ class HungDiskLockstepTest {
 
     @Test
     void secondaryTakesOverWhenPrimaryDiskHangs() throws Exception {
-        ensurePrimaryOn(HUNG_SERVER);
+        ensurePrimaryOn(SERVER_WITH_HUNG_DISK);
         assertSurvivesHungDisk();
     }
 
@@ -76,13 +76,13 @@ class HungDiskLockstepTest {
             lockstepVm.assertUninterruptedWithWrites(
                     HungDiskLockstepTest::freezeFileSystem, HEALTHY_SERVER);
         } finally {
-            disk.run("fsfreeze --unfreeze $0");
+            dataDirectory.run("fsfreeze --unfreeze $0");
         }
     }
 
     private static void freezeFileSystem() {
         try {
-            disk.run("fsfreeze --freeze $0");
+            dataDirectory.run("fsfreeze --freeze $0");
         } catch (IOException | InterruptedException e) {
             throw new IllegalStateException(e);
         }

@@ -64,7 +64,7 @@ class ImagesTest {
                 .contains("in use by VM imaged");
 
         var server = cluster.serverOf("imaged");
-        LAB.lab().kill(server);
+        LAB.lab().cutPower(server);
 
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.serverOf("imaged").equals(cluster.otherServer(server)));

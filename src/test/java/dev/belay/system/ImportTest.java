@@ -81,7 +81,7 @@ class ImportTest {
             throws Exception {
         var lab = LAB.lab();
         var name = format.toLowerCase(Locale.ROOT).replace('_', '-');
-        var vm = new DebianServer(lab, name, lab.reserveAddress(name));
+        var vm = new DebianTestVm(lab, name, lab.reserveAddress(name));
         // A test class in the cluster-node module writes the exported files.
         var exportOutput =
                 Script.run(
@@ -93,9 +93,9 @@ class ImportTest {
                         "dev.belay.importer.Exports",
                         format,
                         directory.toString(),
-                        DebianServer.buildArtifact("disk").toString(),
+                        DebianTestVm.artifactPath("disk").toString(),
                         name,
-                        DebianServer.macFor(vm.address()));
+                        DebianTestVm.macFor(vm.address()));
         var vmConfig = Path.of(exportOutput.lines().toList().getLast());
         if (format.equals("PROXMOX") || format.equals("LIBVIRT")) {
             // This guest has no virtio drivers.
@@ -135,7 +135,7 @@ class ImportTest {
 
             try (var client = new ContinuousClient(vm.address(), 7)) {
                 client.awaitMoreReplies(5);
-                lab.kill(originalServer);
+                lab.cutPower(originalServer);
                 await().atMost(ClusterDriver.TIMEOUT)
                         .until(() -> !cluster.serverOf(name).equals(originalServer));
                 client.awaitMoreReplies(20);

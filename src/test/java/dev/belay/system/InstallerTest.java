@@ -27,7 +27,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 @Tag("guests")
 class InstallerTest {
     private static final String VM_PATH = "/api/v1/vms/new";
-    private static final char ENTER = 0xff0d;
+    private static final char ENTER_KEYSYM = 0xff0d;
 
     /**
      * The installer highlights the selected option with a red bar, which covers more than this
@@ -55,7 +55,7 @@ class InstallerTest {
 
         int firstPromptHash = awaitPrompt("installer-1.png", 0);
         try (var viewer = new MinimalVncClient(vmUri("/screen"))) {
-            viewer.press(ENTER);
+            viewer.pressKey(ENTER_KEYSYM);
             awaitPrompt("installer-2.png", firstPromptHash);
         }
     }
@@ -63,10 +63,10 @@ class InstallerTest {
     /**
      * Waits until the screen shows a prompt and no longer changes.
      *
-     * @param ignoredHash the hash of an earlier prompt to ignore
+     * @param previousPromptHash the hash of an earlier prompt to ignore
      * @return the hash of the screenshot
      */
-    private static int awaitPrompt(String fileName, int ignoredHash) {
+    private static int awaitPrompt(String fileName, int previousPromptHash) {
         var lastHash = new AtomicInteger();
         await().atMost(DebianGuest.BOOT_TIMEOUT)
                 .pollInterval(Duration.ofSeconds(3))
@@ -75,7 +75,7 @@ class InstallerTest {
                     var pixels = captureScreen(Path.of("target", fileName));
                     int hash = Arrays.hashCode(pixels);
                     return lastHash.getAndSet(hash) == hash
-                            && hash != ignoredHash
+                            && hash != previousPromptHash
                             && Arrays.stream(pixels).filter(InstallerTest::isRed).count()
                                     > MIN_HIGHLIGHT_PIXELS;
                 });
@@ -101,6 +101,6 @@ class InstallerTest {
     }
 
     private static URI vmUri(String path) {
-        return LAB.lab().apis().getFirst().resolve(VM_PATH + path);
+        return LAB.lab().apiUris().getFirst().resolve(VM_PATH + path);
     }
 }

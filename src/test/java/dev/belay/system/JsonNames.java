@@ -16,14 +16,14 @@ import java.util.stream.Stream;
 
 /** Lists the property names that one mapper writes and reads, without naming a class. */
 final class JsonNames {
-    private final String name;
+    private final String mapperName;
     private final ObjectMapper mapper;
     private final Map<Class<?>, String> kryoIds;
     private final Map<Class<?>, String> labels = new HashMap<>();
     private final List<String> lines = new ArrayList<>();
 
-    JsonNames(String name, ObjectMapper mapper, Map<Class<?>, String> kryoIds) {
-        this.name = name;
+    JsonNames(String mapperName, ObjectMapper mapper, Map<Class<?>, String> kryoIds) {
+        this.mapperName = mapperName;
         this.mapper = mapper;
         this.kryoIds = kryoIds;
     }
@@ -56,56 +56,56 @@ final class JsonNames {
         if (type.isArrayType()) {
             visit(path, type.getContentType());
         }
-        var raw = type.getRawClass();
+        var rawClass = type.getRawClass();
         assertThat(type.isJavaLangObject()).as("%s has no static type", path).isFalse();
-        var label = kryoIds.getOrDefault(raw, path);
-        if (raw.getName().startsWith("dev.belay.") && labels.putIfAbsent(raw, label) == null) {
-            lines.add("json %s %s %s".formatted(name, label, layout(label, type)));
+        var label = kryoIds.getOrDefault(rawClass, path);
+        if (rawClass.getName().startsWith("dev.belay.") && labels.putIfAbsent(rawClass, label) == null) {
+            lines.add("json %s %s %s".formatted(mapperName, label, describeLayout(label, type)));
         }
     }
 
-    private String layout(String label, JavaType type) throws IOException {
-        var raw = type.getRawClass();
-        if (raw.isEnum()) {
-            return Stream.of(raw.getEnumConstants())
+    private String describeLayout(String label, JavaType type) throws IOException {
+        var rawClass = type.getRawClass();
+        if (rawClass.isEnum()) {
+            return Stream.of(rawClass.getEnumConstants())
                     .map(constant -> mapper.<JsonNode>valueToTree(constant).asText())
                     .sorted()
                     .toList()
                     .toString();
         }
-        if (raw.isSealed()) {
-            for (var implementation : implementations(raw).toList()) {
+        if (rawClass.isSealed()) {
+            for (var implementation : implementations(rawClass).toList()) {
                 add(label, implementation);
             }
             return "sealed";
         }
-        assertThat(raw.isRecord()).as("%s is a record", raw).isTrue();
-        var scalar = mapper.getSerializationConfig().introspect(type).findJsonValueAccessor();
-        if (scalar != null) {
-            return "as " + scalar.getRawType().getSimpleName();
+        assertThat(rawClass.isRecord()).as("%s is a record", rawClass).isTrue();
+        var jsonValueAccessor = mapper.getSerializationConfig().introspect(type).findJsonValueAccessor();
+        if (jsonValueAccessor != null) {
+            return "as " + jsonValueAccessor.getRawType().getSimpleName();
         }
-        var written = written(label, type);
-        var read =
+        var writtenProperties = visitWrittenProperties(label, type);
+        var readProperties =
                 mapper.getDeserializationConfig().introspect(type).findProperties().stream()
                         .filter(BeanPropertyDefinition::hasConstructorParameter)
-                        .map(it -> it.getName() + "@" + it.getConstructorParameter().getIndex())
+                        .map(property -> property.getName() + "@" + property.getConstructorParameter().getIndex())
                         .toList();
-        return written + (read.equals(written) ? "" : " reads " + read);
+        return writtenProperties + (readProperties.equals(writtenProperties) ? "" : " reads " + readProperties);
     }
 
-    private List<String> written(String label, JavaType type) throws IOException {
+    private List<String> visitWrittenProperties(String label, JavaType type) throws IOException {
         var components =
                 Stream.of(type.getRawClass().getRecordComponents())
                         .map(RecordComponent::getName)
                         .toList();
-        var written = new ArrayList<String>();
+        var writtenProperties = new ArrayList<String>();
         var serializer = mapper.getSerializerProviderInstance().findValueSerializer(type, null);
         for (var properties = serializer.properties(); properties.hasNext(); ) {
             var property = properties.next();
             int position = components.indexOf(property.getMember().getName());
-            written.add(property.getName() + (position < 0 ? "()" : "@" + position));
+            writtenProperties.add(property.getName() + (position < 0 ? "()" : "@" + position));
             visit(label + "." + property.getName(), property.getType());
         }
-        return written;
+        return writtenProperties;
     }
 }

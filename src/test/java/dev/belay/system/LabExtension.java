@@ -159,7 +159,7 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
         for (var node : lab.nodes()) {
             lab.start(node);
             lab.resume(node);
-            lab.heal(node);
+            lab.healNetwork(node);
             lab.repair(node, ComponentFault.Component.values());
         }
         lab.awaitReady(ClusterDriver.TIMEOUT);
@@ -173,14 +173,14 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
                         lab.servers().stream()
                                 .map(server -> cluster.node(server).path("state").asText())
                                 .allMatch("up"::equals));
-        deleteSharedDisks(lab);
+        clearSharedStorage(lab);
     }
 
     /**
      * Deletes the shared disks. They outlive their VMs, so a later VM of the same name would find
      * stale data.
      */
-    private static void deleteSharedDisks(Lab lab) throws IOException {
+    private static void clearSharedStorage(Lab lab) throws IOException {
         try (var disks = Files.list(Files.createDirectories(lab.sharedDirectory()))) {
             for (var disk : disks.toList()) {
                 Files.delete(disk);

@@ -32,7 +32,7 @@ final class LabNodeDirectory {
      */
     void runWithNodeStopped(String script) throws IOException, InterruptedException {
         lab.pause(node);
-        lab.crash(node);
+        lab.crashNodeProcess(node);
         try {
             run(script);
         } finally {

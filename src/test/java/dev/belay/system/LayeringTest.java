@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 
 /** Enforces the package layering described in docs/developer/architecture.md. */
 class LayeringTest {
-    private static JavaClasses classes(String root) {
+    private static JavaClasses classesUnder(String root) {
         return ProductClasses.ALL.that(JavaClass.Predicates.resideInAPackage(root + ".."));
     }
 
@@ -29,13 +29,13 @@ class LayeringTest {
      */
     private static void assertLayers(String root, String... layers) {
         var depthByPackage = new HashMap<String, Integer>();
-        for (int k = 0; k < layers.length; k++) {
-            for (var name : layers[k].split(" ", -1)) {
-                depthByPackage.put(name, k);
+        for (int depth = 0; depth < layers.length; depth++) {
+            for (var name : layers[depth].split(" ", -1)) {
+                depthByPackage.put(name, depth);
             }
         }
         var violations = new TreeSet<String>();
-        for (var type : classes(root)) {
+        for (var type : classesUnder(root)) {
             var from = listedPackageOf(root, type, depthByPackage.keySet());
             assertThat(depthByPackage).as("the layer of %s", type.getName()).containsKey(from);
             for (var dependency : type.getDirectDependenciesFromSelf()) {
@@ -113,11 +113,11 @@ class LayeringTest {
     }
 
     @Test
-    void commandGroupsHaveNoCycles() {
+    void cliSubpackagesHaveNoCycles() {
         slices().matching("dev.belay.cli.(*)")
                 .should()
                 .beFreeOfCycles()
-                .check(classes("dev.belay.cli"));
+                .check(classesUnder("dev.belay.cli"));
     }
 
     @Test
@@ -133,7 +133,7 @@ class LayeringTest {
     @Test
     void vmDecisionsHaveNoNewDependencyCycles() {
         var dependencies = new HashMap<String, Set<String>>();
-        for (var type : classes("dev.belay.decision.vm")) {
+        for (var type : classesUnder("dev.belay.decision.vm")) {
             var targets = dependencies.computeIfAbsent(topLevelName(type), _ -> new HashSet<>());
             type.getDirectDependenciesFromSelf().stream()
                     .map(dependency -> topLevelName(dependency.getTargetClass()))
@@ -192,14 +192,14 @@ class LayeringTest {
                 .should()
                 .dependOnClassesThat()
                 .resideInAnyPackage("..qemu.network", "..qemu.qmp")
-                .check(classes("dev.belay.qemu"));
+                .check(classesUnder("dev.belay.qemu"));
         noClasses()
                 .that()
                 .resideInAPackage("dev.belay.qemu.uplink")
                 .should()
                 .dependOnClassesThat()
                 .haveNameMatching("dev.belay.qemu.(?!uplink|network|host).*")
-                .check(classes("dev.belay.qemu"));
+                .check(classesUnder("dev.belay.qemu"));
     }
 
     @Test

@@ -33,7 +33,7 @@ class LibvirtTest {
     private final LibvirtServer alpha = new LibvirtServer(LAB.lab(), "alpha");
 
     @Test
-    void mirroredVmKeepsDataDevicesAndTpmFromAdoptionToRelease() throws IOException {
+    void mirroredVmKeepsDataAndHardwareFromAdoptionToRelease() throws IOException {
         var vm =
                 AdoptedVm.install(
                         cluster,
@@ -44,10 +44,10 @@ class LibvirtTest {
         var hardwareCommand =
                 "ls /sys/firmware /sys/bus/pci/devices; cat /sys/bus/pci/devices/*/device /sys/class/dmi/id/product_* /sys/class/net/eth0/address";
         vm.bootInLibvirt("alpha");
-        tpm.seal();
-        assertThat(vm.guest().append("before Belay")).contains(1L);
-        var originalHardware = vm.guest().shell(hardwareCommand);
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+        tpm.sealNewSecret();
+        assertThat(vm.guest().appendLineToDisk("before Belay")).contains(1L);
+        var originalHardware = vm.guest().runShell(hardwareCommand);
+        assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror"))
                 .contains("virsh shutdown web");
         vm.shutDownInLibvirt("alpha");
 
@@ -58,43 +58,43 @@ class LibvirtTest {
         alpha.run(
                 "cp %1$s /tmp/tpm; printf '\\11' | dd of=%1$s bs=1 seek=23 conv=notrunc"
                         .formatted(tpmStateFile));
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror --check"))
+        assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror --check"))
                 .contains("cannot load the TPM state", "version");
         alpha.run("cp /tmp/tpm " + tpmStateFile);
 
-        vm.runBelay("alpha", "adopt --mirror");
+        vm.runBelayVmCommand("alpha", "adopt --mirror");
         vm.start();
         assertThat(cluster.vm("web").path("level").asText()).isEqualTo("COMPONENT");
-        assertThat(vm.guest().lineCount()).isEqualTo(1);
-        assertThat(vm.guest().shell(hardwareCommand)).contains("efi").isEqualTo(originalHardware);
+        assertThat(vm.guest().diskLineCount()).isEqualTo(1);
+        assertThat(vm.guest().runShell(hardwareCommand)).contains("efi").isEqualTo(originalHardware);
         tpm.assertSecretsReadable();
-        tpm.seal();
+        tpm.sealNewSecret();
         vm.migrate();
-        vm.failDisk();
-        vm.cutPower();
+        vm.assertSurvivesDiskFailure();
+        vm.assertSurvivesPowerCut();
         tpm.assertSecretsReadable();
-        assertThat(vm.runBelayExpectingFailure("alpha", "protect --level system"))
+        assertThat(vm.runFailingBelayVmCommand("alpha", "protect --level system"))
                 .contains("belay vm import");
-        assertThat(vm.runBelayExpectingFailure("alpha", "release")).contains("not stopped");
+        assertThat(vm.runFailingBelayVmCommand("alpha", "release")).contains("not stopped");
 
-        var lines = vm.guest().lineCount();
+        var lineCount = vm.guest().diskLineCount();
         vm.deleteAndRedefine();
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror --name other"))
+        assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror --name other"))
                 .contains("'web' left", "--with-old-disks=e");
-        assertThat(vm.runBelay("alpha", "adopt --mirror --with-original-disks --check"))
+        assertThat(vm.runBelayVmCommand("alpha", "adopt --mirror --with-original-disks --check"))
                 .contains("can be adopted");
-        vm.runBelay("alpha", "adopt --with-old-disks --mirror");
+        vm.runBelayVmCommand("alpha", "adopt --with-old-disks --mirror");
         vm.start();
-        assertThat(vm.guest().lineCount()).isEqualTo(lines);
+        assertThat(vm.guest().diskLineCount()).isEqualTo(lineCount);
 
-        vm.runBelay("alpha", "stop --wait");
+        vm.runBelayVmCommand("alpha", "stop --wait");
         alpha.run("virt-xml web --edit --disk source.file=/tmp/moved");
-        assertThat(vm.runBelayExpectingFailure("alpha", "release")).contains("Undo that edit");
+        assertThat(vm.runFailingBelayVmCommand("alpha", "release")).contains("Undo that edit");
         vm.start();
 
-        vm.releaseAndBoot();
+        vm.releaseAndBootInLibvirt();
         tpm.assertSecretsReadable();
-        assertThat(vm.guest().shell(hardwareCommand)).isEqualTo(originalHardware);
+        assertThat(vm.guest().runShell(hardwareCommand)).isEqualTo(originalHardware);
         vm.virsh("bravo", "destroy");
     }
 
@@ -106,7 +106,7 @@ class LibvirtTest {
                         "db",
                         LAB.lab().sharedDirectory(),
                         "--xml ./devices/graphics/@passwd=s3cret");
-        vm.runBelay("alpha", "adopt");
+        vm.runBelayVmCommand("alpha", "adopt");
         vm.start();
         assertThat(cluster.vm("db") + RawApi.getText(LAB.lab(), "/api/v1/events"))
                 .contains("VmCreated")
@@ -114,27 +114,27 @@ class LibvirtTest {
         assertThat(alpha.run("stat -c %a " + LAB.lab().directory() + "/alpha/data/journal"))
                 .isEqualTo("700");
         vm.migrate();
-        vm.cutPower();
+        vm.assertSurvivesPowerCut();
 
         var server = vm.libvirtOn(cluster.serverOf("db"));
         vm.interfereViaLibvirt();
         server.run("truncate -s 1M /tmp/extra; virsh attach-disk db /tmp/extra vdb");
-        vm.awaitJsonContains("was changed in libvirt while");
-        vm.runBelay("alpha", "stop --wait");
+        vm.awaitVmJsonContains("was changed in libvirt while");
+        vm.runBelayVmCommand("alpha", "stop --wait");
         alpha.run("virsh domrename db other");
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
                         alpha.tryRun(
                                         alpha.belayCommand(
-                                                "doctor --config " + LAB.lab().config("alpha")))
+                                                "doctor --config " + LAB.lab().configFile("alpha")))
                                 .output()
                                 .contains("virsh domrename"));
         alpha.run("virsh domrename other db");
-        assertThat(vm.runBelayExpectingFailure("alpha", "change --memory 300"))
+        assertThat(vm.runFailingBelayVmCommand("alpha", "change --memory 300"))
                 .contains("--from-libvirt");
         alpha.run("virsh setmaxmem db 300M --config");
-        vm.awaitJsonContains("was edited on alpha");
-        assertThat(vm.runBelayExpectingFailure("bravo", "change --from-libvirt"))
+        vm.awaitVmJsonContains("was edited on alpha");
+        assertThat(vm.runFailingBelayVmCommand("bravo", "change --from-libvirt"))
                 .contains("not edited on bravo");
 
         alpha.run("kill -STOP " + cluster.nodePid("alpha"));
@@ -144,12 +144,12 @@ class LibvirtTest {
         assertThat(LAB.lab().qemus("db")).isEmpty();
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
 
-        vm.runBelay("alpha", "change --from-libvirt");
+        vm.runBelayVmCommand("alpha", "change --from-libvirt");
         vm.start();
         assertThat(cluster.vm("db").path("memoryMiB").asInt()).isEqualTo(300);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> vm.virsh("bravo", "dominfo").contains("307200"));
-        vm.releaseAndBoot();
+        vm.releaseAndBootInLibvirt();
         vm.virsh("bravo", "destroy");
     }
 
@@ -159,8 +159,8 @@ class LibvirtTest {
         var bravo = vm.libvirtOn("bravo");
         bravo.run("mv /usr/share/seabios /usr/share/away");
         try {
-            vm.runBelay("alpha", "adopt");
-            vm.runBelay("alpha", "start");
+            vm.runBelayVmCommand("alpha", "adopt");
+            vm.runBelayVmCommand("alpha", "start");
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> {
                         var vmJson = cluster.vm("app");
@@ -171,7 +171,7 @@ class LibvirtTest {
             assertThat(
                             bravo.tryRun(
                                             bravo.belayCommand(
-                                                    "doctor --config " + LAB.lab().config("bravo")))
+                                                    "doctor --config " + LAB.lab().configFile("bravo")))
                                     .output())
                     .contains("cannot start app");
         } finally {
@@ -182,7 +182,7 @@ class LibvirtTest {
     }
 
     @Test
-    void trialStartDetectsMissingDriverAndHooksCanRecognizeIt() {
+    void trialStartDetectsMissingDriverAndIdentifiesItselfToHooks() {
         alpha.run(
                 """
                 mkdir -p /etc/libvirt/hooks
@@ -205,12 +205,12 @@ class LibvirtTest {
                             LAB.lab().sharedDirectory(),
                             "--xml ./devices/emulator=/usr/bin/limited-qemu");
             vm.libvirtOn("bravo").run("ln -s qemu-system-x86_64 /usr/bin/limited-qemu");
-            assertThat(vm.runBelay("alpha", "adopt --check"))
+            assertThat(vm.runBelayVmCommand("alpha", "adopt --check"))
                     .contains("hook /etc/libvirt/hooks/qemu ");
-            assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+            assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror"))
                     .contains("'quorum'", "belay vm import");
 
-            vm.runBelay("alpha", "adopt");
+            vm.runBelayVmCommand("alpha", "adopt");
             assertThat(alpha.run("cat /tmp/hook-erp"))
                     .contains("trial prepare", "trial release")
                     .doesNotContain("real");
@@ -223,9 +223,9 @@ class LibvirtTest {
     @Test
     void consoleOffersOnlyActionsSupportedByAdoptedVm(@TempDir Path directory) throws IOException {
         var vm = AdoptedVm.install(cluster, "mail", IMAGE_DIRECTORY, "");
-        vm.runBelay("alpha", "adopt --mirror");
+        vm.runBelayVmCommand("alpha", "adopt --mirror");
         try (var browser = new Browser(directory)) {
-            browser.open(LAB.lab().api("witness").resolve("/#/vm/mail"));
+            browser.open(LAB.lab().apiUri("witness").resolve("/#/vm/mail"));
             browser.awaitText("#devices", "belay vm change mail --from-libvirt");
             assertThat(browser.text("main")).doesNotContain("Serial console", "Add disk");
             browser.click("Edit…");
@@ -235,7 +235,7 @@ class LibvirtTest {
             browser.click("Save");
             browser.awaitText("dl", "Mail server", "virt-manager");
 
-            browser.submitAndAwaitClose("Start");
+            browser.submitDialogAndAwaitClose("Start");
             browser.awaitText("h1", "mail is protected");
             browser.saveScreenshots("adopted");
             browser.click("Change protection level…");
@@ -243,7 +243,7 @@ class LibvirtTest {
             assertThat(browser.text("dialog")).doesNotContain("system:");
             browser.click("Cancel");
 
-            browser.submitAndAwaitClose("Power off");
+            browser.submitDialogAndAwaitClose("Power off");
             browser.awaitText("h1", "mail is stopped");
             browser.click("Delete…");
             browser.awaitText("dialog", "belay vm release mail");
@@ -262,18 +262,18 @@ class LibvirtTest {
         var stateCommand =
                 "virsh dumpxml odd; ls /var/lib/libvirt/belay/$(virsh domuuid odd)* 2>/dev/null || true";
         var originalState = alpha.run(stateCommand);
-        assertThat(vm.runBelay("alpha", "adopt --mirror --check")).contains("can be adopted");
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt")).contains("--mirror");
-        assertThat(vm.runBelayExpectingFailure("bravo", "adopt")).contains("no VM named 'odd'");
+        assertThat(vm.runBelayVmCommand("alpha", "adopt --mirror --check")).contains("can be adopted");
+        assertThat(vm.runFailingBelayVmCommand("alpha", "adopt")).contains("--mirror");
+        assertThat(vm.runFailingBelayVmCommand("bravo", "adopt")).contains("no VM named 'odd'");
         alpha.run("virsh snapshot-create-as odd one");
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+        assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror"))
                 .contains("snapshot-delete");
         alpha.run("virsh snapshot-delete odd one; virsh start --paused odd; virsh managedsave odd");
-        assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+        assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror"))
                 .contains("managedsave-remove");
         alpha.run("virsh managedsave-remove odd; kill -STOP $(cat /run/libvirtd.pid)");
         try {
-            assertThat(vm.runBelayExpectingFailure("alpha", "adopt --mirror"))
+            assertThat(vm.runFailingBelayVmCommand("alpha", "adopt --mirror"))
                     .contains("not responding", "restart libvirtd");
         } finally {
             alpha.run("kill -CONT $(cat /run/libvirtd.pid)");

@@ -32,18 +32,18 @@ class LinkFaultTest {
 
     private static ClusterDriver cluster;
     private static GuestClient guest;
-    private static VmHistoryChecker history;
+    private static VmHistoryChecker historyChecker;
 
     @BeforeAll
     static void createAndObserveVm() {
         cluster = new ClusterDriver(LAB.lab());
         guest = cluster.createVm(VM, TestVm.Disk.SHARED);
-        history = VmHistoryChecker.start(LAB.lab(), VM, guest, TestVm.Disk.SHARED);
+        historyChecker = VmHistoryChecker.start(LAB.lab(), VM, guest, TestVm.Disk.SHARED);
     }
 
     @AfterEach
     void healAndCheckHistory() {
-        cluster.lab().servers().forEach(cluster.lab()::heal);
+        cluster.lab().servers().forEach(cluster.lab()::healNetwork);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitRunning(VM);
         cluster.awaitReachable(guest);
@@ -51,12 +51,12 @@ class LinkFaultTest {
                 .untilAsserted(() ->
                         assertThat(cluster.lab().serversRunning(VM))
                                 .containsExactly(cluster.serverOf(VM)));
-        history.check();
+        historyChecker.check();
     }
 
     @AfterAll
     static void close() {
-        history.close();
+        historyChecker.close();
     }
 
     @ParameterizedTest
@@ -65,13 +65,13 @@ class LinkFaultTest {
         var originalServer = cluster.serverOf(VM);
         var epoch = cluster.epoch(VM);
 
-        cluster.lab().cut(originalServer, direction);
+        cluster.lab().cutNetwork(originalServer, direction);
         cluster.awaitNewerEpoch(VM, epoch, guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(originalServer));
         assertThat(cluster.lab().serversRunning(VM))
                 .containsExactly(cluster.otherServer(originalServer));
 
-        cluster.lab().heal(originalServer);
+        cluster.lab().healNetwork(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(originalServer));
     }

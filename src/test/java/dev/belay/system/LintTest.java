@@ -45,10 +45,10 @@ class LintTest {
 
     @Test
     void typeCheckedFileMayImportExemptFiles() throws IOException {
-        var console = Files.createDirectories(checkout.resolve(CONSOLE_DIRECTORY));
-        Files.writeString(console.resolve("words.js"), "export var twice = (n) => 2 * n;\n");
+        var consoleDirectory = Files.createDirectories(checkout.resolve(CONSOLE_DIRECTORY));
+        Files.writeString(consoleDirectory.resolve("words.js"), "export var twice = (n) => 2 * n;\n");
         Files.writeString(
-                console.resolve("new.js"),
+                consoleDirectory.resolve("new.js"),
                 """
                 import { html } from './lit-html.js';
                 import { twice } from './words.js';

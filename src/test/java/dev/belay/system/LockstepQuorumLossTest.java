@@ -62,7 +62,7 @@ class LockstepQuorumLossTest {
     }
 
     @AfterAll
-    static void closeClient() {
+    static void closeVmDriver() {
         if (lockstepVm != null) {
             lockstepVm.close();
         }
@@ -75,13 +75,13 @@ class LockstepQuorumLossTest {
     @Test
     @Tag("smoke")
     void pairKeepsRunningWhenNoSideHasQuorum() {
-        var initialPids = serverPids();
+        var initialPids = serverNodePids();
         assertSurvivesPartition(
-                () -> WITNESSES.forEach(witness -> LAB.lab().cut(witness, Lab.Direction.BOTH)),
+                () -> WITNESSES.forEach(witness -> LAB.lab().cutNetwork(witness, Lab.Direction.BOTH)),
                 SHORT_PARTITION);
-        assertThat(serverPids()).isEqualTo(initialPids);
+        assertThat(serverNodePids()).isEqualTo(initialPids);
 
-        WITNESSES.forEach(LAB.lab()::heal);
+        WITNESSES.forEach(LAB.lab()::healNetwork);
         awaitRecoveryWithoutReboot();
     }
 
@@ -92,10 +92,10 @@ class LockstepQuorumLossTest {
      */
     @Test
     void pairKeepsRunningWhenOnlyWitnessesHaveQuorum() {
-        var initialPids = serverPids();
+        var initialPids = serverNodePids();
         assertSurvivesPartition(LockstepQuorumLossTest::cutServersFromWitnesses, SHORT_PARTITION);
 
-        SERVERS.forEach(LAB.lab()::heal);
+        SERVERS.forEach(LAB.lab()::healNetwork);
         awaitNodeRestarts(initialPids);
         awaitRecoveryWithoutReboot();
     }
@@ -103,7 +103,7 @@ class LockstepQuorumLossTest {
     private static void awaitNodeRestarts(List<Object> initialPids) {
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(
-                        () -> assertThat(serverPids()).doesNotContainAnyElementsOf(initialPids));
+                        () -> assertThat(serverNodePids()).doesNotContainAnyElementsOf(initialPids));
     }
 
     /**
@@ -115,11 +115,11 @@ class LockstepQuorumLossTest {
     void serversThatVanishTogetherAreNotFenced() {
         var cluster = new ClusterDriver(LAB.lab());
         for (var server : SERVERS) {
-            var spec = ControlPlaneLossTest.spec("on-" + server, server);
+            var spec = ControlPlaneLossTest.minimalVmSpecPinnedTo("on-" + server, server);
             assertThat(RawApi.call(LAB.lab(), "POST", "/api/v1/vms", spec).status()).isEqualTo(201);
             cluster.awaitRunning("on-" + server);
         }
-        var initialPids = serverPids();
+        var initialPids = serverNodePids();
         var initialIncarnations = incarnations();
         assertSurvivesPartition(LockstepQuorumLossTest::cutServersFromWitnesses, LONG_PARTITION);
         await().atMost(ClusterDriver.TIMEOUT)
@@ -133,7 +133,7 @@ class LockstepQuorumLossTest {
                                             .contains("Fencing is suspended", "more than half");
                                 }));
 
-        SERVERS.forEach(LAB.lab()::heal);
+        SERVERS.forEach(LAB.lab()::healNetwork);
         awaitNodeRestarts(initialPids);
         awaitRecoveryWithoutReboot();
         assertThat(incarnations()).as("no server was fenced").isEqualTo(initialIncarnations);
@@ -151,7 +151,7 @@ class LockstepQuorumLossTest {
     /** Returns the server's state as seen from the side that has the quorum. */
     private static JsonNode viewFromWitness(String server) {
         return RawApi.call(
-                        LAB.lab().api(WITNESSES.getFirst()), "GET", "/api/v1/servers/" + server, "")
+                        LAB.lab().apiUri(WITNESSES.getFirst()), "GET", "/api/v1/servers/" + server, "")
                 .body();
     }
 
@@ -161,7 +161,7 @@ class LockstepQuorumLossTest {
      */
     private static void cutServersFromWitnesses() {
         WITNESSES.forEach(witness ->
-                SERVERS.forEach(server -> LAB.lab().cut(server, witness, Lab.Direction.BOTH)));
+                SERVERS.forEach(server -> LAB.lab().cutNetwork(server, witness, Lab.Direction.BOTH)));
     }
 
     private static void awaitRecoveryWithoutReboot() {
@@ -184,12 +184,12 @@ class LockstepQuorumLossTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> System.nanoTime() - startNanos > duration.toNanos());
         lockstepVm.awaitReplies();
-        lockstepVm.append();
+        lockstepVm.appendLine();
         assertThat(lockstepVm.qemus()).isEqualTo(replicas);
         lockstepVm.assertNoClientErrors();
     }
 
-    private static List<Object> serverPids() {
+    private static List<Object> serverNodePids() {
         return LAB.lab().status().nodes().stream()
                 .filter(node -> SERVERS.contains(node.name()))
                 .<Object>map(node -> List.of(node.name(), node.jvmPid()))

@@ -71,7 +71,7 @@ class LockstepTest {
             var primary = lockstepVm.primary();
             var victim = round == 2 ? cluster.otherServer(primary) : primary;
             lockstepVm.assertUninterruptedWithWrites(
-                    () -> lockstepVm.signal(victim, "KILL"), cluster.otherServer(victim));
+                    () -> lockstepVm.signalQemu(victim, "KILL"), cluster.otherServer(victim));
             lockstepVm.awaitLockstep();
         }
     }
@@ -79,7 +79,7 @@ class LockstepTest {
     /** Checkpoints are almost continuous here, so most crashes interrupt a checkpoint. */
     @Test
     void survivesQemuCrashesDuringFrequentCheckpoints() {
-        var lines = lockstepVm.append();
+        var lineCount = lockstepVm.appendLine();
         try (var writer = new ContinuousClient(lockstepVm.address(), 8);
                 // Replies on port 9 differ between the replicas, so each reply forces a checkpoint.
                 var divergentClient = new ContinuousClient(lockstepVm.address(), 9)) {
@@ -89,7 +89,7 @@ class LockstepTest {
                         .until(() -> divergentClient.replyCount() > repliesBefore + 10);
                 var primary = lockstepVm.primary();
                 lockstepVm.assertUninterrupted(
-                        () -> lockstepVm.signal(primary, "KILL"), cluster.otherServer(primary));
+                        () -> lockstepVm.signalQemu(primary, "KILL"), cluster.otherServer(primary));
                 lockstepVm.awaitLockstep();
             }
             await().atMost(ClusterDriver.TIMEOUT)
@@ -102,10 +102,10 @@ class LockstepTest {
                     .as("consecutive line numbers")
                     .isNotEmpty()
                     .isEqualTo(
-                            LongStream.rangeClosed(lines + 1, lines + lineNumbers.size())
+                            LongStream.rangeClosed(lineCount + 1, lineCount + lineNumbers.size())
                                     .mapToObj(Long::toString)
                                     .toList());
-            assertThat(lockstepVm.guest().lineCount()).isEqualTo(lines + lineNumbers.size());
+            assertThat(lockstepVm.guest().diskLineCount()).isEqualTo(lineCount + lineNumbers.size());
         }
     }
 
@@ -113,11 +113,11 @@ class LockstepTest {
     @Test
     void restartsAndResyncsWhenQemuCrashesDuringSync() {
         disableLockstep();
-        var lines = lockstepVm.append();
+        var lineCount = lockstepVm.appendLine();
         var bootId = lockstepVm.guest().bootId().orElseThrow();
         // Look up the process now, because the sync may finish within a second.
         var qemu = ProcessHandle.of(lockstepVm.qemu(lockstepVm.primary()).pid()).orElseThrow();
-        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+        try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             postVmAction("/protect?level=system");
             await().atMost(ClusterDriver.TIMEOUT)
                     .pollInterval(Duration.ofMillis(10))
@@ -130,23 +130,23 @@ class LockstepTest {
                                     .hasSize(2)
                                     .noneMatch(replica -> replica.pid() == qemu.pid()));
             lockstepVm.awaitLockstep();
-            filterMonitor.check();
+            splitBrainMonitor.assertNoViolation();
         }
         finishBootAndResync();
         assertThat(lockstepVm.guest().bootId().orElseThrow()).isNotEqualTo(bootId);
-        assertThat(lockstepVm.append()).as("number of the next line").isEqualTo(lines + 1);
+        assertThat(lockstepVm.appendLine()).as("number of the next line").isEqualTo(lineCount + 1);
     }
 
     @Test
     void guestThatBootsInLockstepBecomesReachable() {
-        var lines = lockstepVm.append();
+        var lineCount = lockstepVm.appendLine();
 
         bootIntoLockstep();
 
         await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3))
                 .until(lockstepVm.guest()::isReachable);
         finishBootAndResync();
-        assertThat(lockstepVm.append()).as("number of the next line").isEqualTo(lines + 1);
+        assertThat(lockstepVm.appendLine()).as("number of the next line").isEqualTo(lineCount + 1);
     }
 
     /** Without TCP_NODELAY, each checkpoint waits 40 ms for a delayed TCP acknowledgment. */
@@ -166,10 +166,10 @@ class LockstepTest {
     void otherReplicaContinuesWhenQemuHangs() {
         var primary = lockstepVm.primary();
         lockstepVm.assertUninterruptedWithWrites(
-                () -> lockstepVm.signal(cluster.otherServer(primary), "STOP"), primary);
+                () -> lockstepVm.signalQemu(cluster.otherServer(primary), "STOP"), primary);
         lockstepVm.awaitLockstep();
         lockstepVm.assertUninterruptedWithWrites(
-                () -> lockstepVm.signal(primary, "STOP"), cluster.otherServer(primary));
+                () -> lockstepVm.signalQemu(primary, "STOP"), cluster.otherServer(primary));
     }
 
     /**
@@ -182,7 +182,7 @@ class LockstepTest {
             var primary = lockstepVm.primary();
             var secondary = lockstepVm.secondary();
             lockstepVm.assertUninterruptedWithWrites(
-                    () -> LAB.lab().fail(secondary, fault), primary);
+                    () -> LAB.lab().injectFault(secondary, fault), primary);
             cluster.repair(secondary);
             lockstepVm.awaitLockstep();
         }
@@ -196,8 +196,8 @@ class LockstepTest {
     void leavesLockstepWhenWriteFailsOnSecondaryDisk() {
         var primary = lockstepVm.primary();
         var secondary = lockstepVm.secondary();
-        var lines = lockstepVm.append();
-        LAB.lab().fail(secondary, ComponentFault.DISK_FULL);
+        var lineCount = lockstepVm.appendLine();
+        LAB.lab().injectFault(secondary, ComponentFault.DISK_FULL);
         try (var writer = new ContinuousClient(lockstepVm.address(), 8)) {
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
@@ -205,14 +205,14 @@ class LockstepTest {
             assertThat(lockstepVm.primary()).isEqualTo(primary);
             cluster.repair(secondary);
             lockstepVm.awaitLockstep();
-            lines += writer.finish().size();
+            lineCount += writer.finish().size();
         }
         // Fail over and reboot, so that the lines are read from the former secondary's disk and not
         // from the guest's cache.
-        lockstepVm.assertUninterrupted(() -> lockstepVm.signal(primary, "KILL"), secondary);
+        lockstepVm.assertUninterrupted(() -> lockstepVm.signalQemu(primary, "KILL"), secondary);
         bootIntoLockstep();
         finishBootAndResync();
-        assertThat(lockstepVm.guest().lineCount()).isEqualTo(lines);
+        assertThat(lockstepVm.guest().diskLineCount()).isEqualTo(lineCount);
     }
 
     @Test
@@ -222,18 +222,18 @@ class LockstepTest {
         var secondary = lockstepVm.secondary();
         var loser = lockstepVm.qemu(primary);
         var winner = lockstepVm.qemu(secondary);
-        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+        try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(
-                    () -> cluster.lab().cut(primary, Lab.Direction.BOTH), secondary);
+                    () -> cluster.lab().cutNetwork(primary, Lab.Direction.BOTH), secondary);
             // No command can reach the old primary, so its watchdog pauses it.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
-                            assertThat(cluster.lab().runningQemus(VM)).containsExactly(winner));
-            cluster.lab().heal(primary);
+                            assertThat(cluster.lab().unpausedQemus(VM)).containsExactly(winner));
+            cluster.lab().healNetwork(primary);
             LockstepVmDriver.awaitKilled(loser);
             assertThat(lockstepVm.qemus()).contains(winner);
-            assertThat(filterMonitor.sampleCount()).isPositive();
-            filterMonitor.check();
+            assertThat(splitBrainMonitor.sampleCount()).isPositive();
+            splitBrainMonitor.assertNoViolation();
         }
     }
 
@@ -243,13 +243,13 @@ class LockstepTest {
         awaitLeaderAmong(List.of("witness"));
         var primary = lockstepVm.primary();
         var failoversBefore = lockstepVm.vmJson().path("failovers").asInt();
-        var initialNodeState = pidsAndIncarnations();
+        var initialPidsAndIncarnations = pidsAndIncarnations();
         var replicas = lockstepVm.qemus();
-        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+        try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> {
                         cluster.lab()
-                                .cut(primary, cluster.otherServer(primary), Lab.Direction.BOTH);
+                                .cutNetwork(primary, cluster.otherServer(primary), Lab.Direction.BOTH);
                         await().atMost(ClusterDriver.TIMEOUT)
                                 .ignoreExceptions()
                                 .until(() ->
@@ -267,12 +267,12 @@ class LockstepTest {
             await().during(LINK_OUTAGE)
                     .atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(
-                            () -> assertThat(pidsAndIncarnations()).isEqualTo(initialNodeState));
-            assertThat(filterMonitor.sampleCount()).isPositive();
-            filterMonitor.check();
+                            () -> assertThat(pidsAndIncarnations()).isEqualTo(initialPidsAndIncarnations));
+            assertThat(splitBrainMonitor.sampleCount()).isPositive();
+            splitBrainMonitor.assertNoViolation();
         }
         lockstepVm.assertNoClientErrors();
-        cluster.lab().heal(primary);
+        cluster.lab().healNetwork(primary);
     }
 
     /**
@@ -311,28 +311,28 @@ class LockstepTest {
 
     /** Opens the secondary's packet filter manually, to simulate both replicas continuing alone. */
     @Test
-    void monitorDetectsSecondOpenPacketFilter() {
+    void monitorDetectsWhenBothPacketFiltersAreOpen() {
         var secondary = lockstepVm.secondary();
         var table = nft(secondary, "list tables netdev").strip().split(" ")[2];
         var tap =
                 await().atMost(ClusterDriver.TIMEOUT)
                         .until(
-                                () -> LAB.lab().openTaps(lockstepVm.primary()),
+                                () -> LAB.lab().unblockedTaps(lockstepVm.primary()),
                                 taps -> !taps.isEmpty())
                         .getFirst();
-        try (var filterMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
-            await().atMost(ClusterDriver.TIMEOUT).until(() -> filterMonitor.sampleCount() > 0);
-            filterMonitor.check();
+        try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
+            await().atMost(ClusterDriver.TIMEOUT).until(() -> splitBrainMonitor.sampleCount() > 0);
+            splitBrainMonitor.assertNoViolation();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() -> {
                         nft(
                                 secondary,
                                 "add element netdev " + table + " open { " + tap + " timeout 2s }");
-                        assertThatThrownBy(filterMonitor::check)
+                        assertThatThrownBy(splitBrainMonitor::assertNoViolation)
                                 .hasMessageContaining("servers that forwarded the packets of");
                     });
         }
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> LAB.lab().openTaps(secondary).isEmpty());
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> LAB.lab().unblockedTaps(secondary).isEmpty());
     }
 
     private static String packetFilterRules(String server) {
@@ -383,7 +383,7 @@ class LockstepTest {
 
         lockstepVm.assertUninterruptedWithWrites(
                 () -> {
-                    LAB.lab().kill(evacuatedServer);
+                    LAB.lab().cutPower(evacuatedServer);
                     LAB.lab().start(evacuatedServer);
                     LAB.lab().awaitReady(evacuatedServer, ClusterDriver.TIMEOUT);
                 },
@@ -410,7 +410,7 @@ class LockstepTest {
     void lockstepSurvivesWitnessLossAndWitnessBecomesLeaderAgain() {
         var initialState = lockstepState();
         // Force one of the servers to become the leader.
-        LAB.lab().kill("witness");
+        LAB.lab().cutPower("witness");
         try {
             awaitLeaderAmong(LAB.lab().servers());
             // The new coordinator must report the same state for the VM.

@@ -46,7 +46,7 @@ final class LockstepVmDriver implements AutoCloseable {
      */
     static SteadyClient connectClient(String address) {
         var client = new SteadyClient(address);
-        assertNoClientErrors(client.awaitSettledStats());
+        assertNoClientErrors(client.awaitMoreReplies());
         return client;
     }
 
@@ -88,7 +88,7 @@ final class LockstepVmDriver implements AutoCloseable {
         for (var node : lab.nodes()) {
             lab.start(node);
             lab.resume(node);
-            lab.heal(node);
+            lab.healNetwork(node);
         }
         lab.awaitReady(ClusterDriver.TIMEOUT);
         var level = vmJson().path("level").asText();
@@ -96,7 +96,7 @@ final class LockstepVmDriver implements AutoCloseable {
             lab.post("/api/v1/vms/" + VM + "/protect?level=system");
         }
         awaitLockstep();
-        assertThat(guest.append("after")).isPresent();
+        assertThat(guest.appendLineToDisk("after")).isPresent();
         var stats = client.stats();
         if (!stats.isErrorFree()) {
             reconnect();
@@ -112,9 +112,9 @@ final class LockstepVmDriver implements AutoCloseable {
      *     server
      */
     void assertUninterruptedWithWrites(Runnable disruption, String expectedServer) {
-        long lastLine = append();
+        long lastLineNumber = appendLine();
         assertUninterrupted(disruption, expectedServer);
-        assertThat(append()).as("number of the next line").isEqualTo(lastLine + 1);
+        assertThat(appendLine()).as("number of the next line").isEqualTo(lastLineNumber + 1);
     }
 
     /** Asserts that the client receives every reply during the disruption. */
@@ -130,7 +130,7 @@ final class LockstepVmDriver implements AutoCloseable {
                     assertThat(vm.path("primary").asText())
                             .matches(primary ->
                                     expectedServer.isEmpty() || primary.equals(expectedServer));
-                    assertThat(client.stats().replies()).isGreaterThan(initialStats.replies() + 20);
+                    assertThat(client.stats().replyCount()).isGreaterThan(initialStats.replyCount() + 20);
                 });
         assertNoClientErrors();
     }
@@ -142,7 +142,7 @@ final class LockstepVmDriver implements AutoCloseable {
                 .until(() -> {
                     // Fail fast, because no replies arrive once the connection is broken.
                     assertNoClientErrors();
-                    return client.stats().replies() > initialStats.replies() + 20;
+                    return client.stats().replyCount() > initialStats.replyCount() + 20;
                 });
     }
 
@@ -162,8 +162,8 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     /** Durably appends a line to the guest's disk, and returns the line number. */
-    long append() {
-        return guest.append("line").orElseThrow();
+    long appendLine() {
+        return guest.appendLineToDisk("line").orElseThrow();
     }
 
     void switchOver() {
@@ -183,7 +183,7 @@ final class LockstepVmDriver implements AutoCloseable {
                 .orElseThrow();
     }
 
-    void signal(String server, String signal) {
+    void signalQemu(String server, String signal) {
         var pid = qemu(server).pid();
         try {
             assertThat(

@@ -16,8 +16,8 @@ class MavenSetupTest {
     @TempDir Path bin;
     @TempDir Path cache;
 
-    private String buildWith(String downloadScript) throws IOException {
-        Script.installFake(
+    private String buildWithFakeDownload(String downloadScript) throws IOException {
+        Script.installFakeProgram(
                 bin,
                 "mvn",
                 "#!/bin/sh\n[ \"$1\" != verify ] || exec echo built\n" + downloadScript);
@@ -31,7 +31,7 @@ class MavenSetupTest {
 
     @Test
     void fallsBackToInstalledMavenWhenDownloadFails() throws IOException {
-        assertThat(buildWith("echo no route; exit 1")).contains("could not download", "built");
+        assertThat(buildWithFakeDownload("echo no route; exit 1")).contains("could not download", "built");
         assertThat(cache.resolve("maven.log")).hasContent("no route");
     }
 
@@ -43,7 +43,7 @@ class MavenSetupTest {
                 echo damaged >"apache-maven-$version-bin.zip"
                 """;
 
-        assertThatThrownBy(() -> buildWith(downloadScript))
+        assertThatThrownBy(() -> buildWithFakeDownload(downloadScript))
                 .hasMessageContaining("SHA-512")
                 .hasMessageNotContaining("No such file")
                 .hasMessageNotContaining("built");

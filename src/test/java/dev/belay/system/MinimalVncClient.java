@@ -22,8 +22,8 @@ final class MinimalVncClient implements AutoCloseable {
 
     MinimalVncClient(URI screenUri) throws Exception {
         var sink = new PipedOutputStream(in);
-        var address = URI.create(screenUri.toString().replaceFirst("^http", "ws"));
-        socket = client.newWebSocketBuilder().buildAsync(address, new Listener(sink)).get();
+        var webSocketUri = URI.create(screenUri.toString().replaceFirst("^http", "ws"));
+        socket = client.newWebSocketBuilder().buildAsync(webSocketUri, new Listener(sink)).get();
         var version = in.readNBytes(12);
         send(version);
         int securityTypeCount = in.read();
@@ -60,7 +60,7 @@ final class MinimalVncClient implements AutoCloseable {
         return screenWidth;
     }
 
-    void press(char key) throws Exception {
+    void pressKey(char key) throws Exception {
         for (byte downFlag = 1; downFlag >= 0; downFlag--) {
             send(
                     ByteBuffer.allocate(8)

@@ -39,7 +39,7 @@ class MirrorTest {
         var lab = cluster.lab();
         for (var node : lab.nodes()) {
             lab.start(node);
-            lab.heal(node);
+            lab.healNetwork(node);
         }
         lab.awaitReady(ClusterDriver.TIMEOUT);
         mirroredVm.awaitMirrored();
@@ -49,12 +49,12 @@ class MirrorTest {
     @Tag("smoke")
     void survivesMirrorLossAndFailsOverToResyncedMirror() {
         var mirrorServer = cluster.otherServer(cluster.serverOf(VM));
-        mirroredVm.assertUninterrupted(() -> cluster.lab().kill(mirrorServer));
+        mirroredVm.assertUninterrupted(() -> cluster.lab().cutPower(mirrorServer));
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm(VM).path("secondary").isNull());
         cluster.lab().start(mirrorServer);
         mirroredVm.awaitMirrored();
-        mirroredVm.assertFailsOver(() -> cluster.lab().kill(cluster.serverOf(VM)));
+        mirroredVm.assertFailsOver(() -> cluster.lab().cutPower(cluster.serverOf(VM)));
     }
 
     @Test
@@ -76,15 +76,15 @@ class MirrorTest {
     @Test
     void failsOverFromPartitionedServer() {
         var server = cluster.serverOf(VM);
-        mirroredVm.assertFailsOver(() -> cluster.lab().cut(server, Lab.Direction.BOTH));
-        cluster.lab().heal(server);
+        mirroredVm.assertFailsOver(() -> cluster.lab().cutNetwork(server, Lab.Direction.BOTH));
+        cluster.lab().healNetwork(server);
     }
 
     @Test
     void keepsRunningWithoutMirrorWhenLinkBetweenServersIsCut() {
         var server = cluster.serverOf(VM);
         mirroredVm.assertUninterrupted(() -> {
-            cluster.lab().cut(server, cluster.otherServer(server), Lab.Direction.BOTH);
+            cluster.lab().cutNetwork(server, cluster.otherServer(server), Lab.Direction.BOTH);
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> cluster.vm(VM).path("secondary").isNull());
         });
@@ -94,19 +94,19 @@ class MirrorTest {
     @Test
     void restartsOnSameServerWhenQemuCrashes() {
         var initialState = cluster.vm(VM);
-        var lines = guest.append("kept").orElseThrow();
+        var lineCount = guest.appendLineToDisk("kept").orElseThrow();
         var qemu = cluster.lab().qemus(VM).getFirst();
         ProcessHandle.of(qemu.pid()).orElseThrow().destroyForcibly();
         cluster.awaitNewerEpoch(VM, initialState.path("epoch").asLong(), guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(initialState.path("primary").asText());
-        assertThat(guest.lineCount()).isEqualTo(lines);
+        assertThat(guest.diskLineCount()).isEqualTo(lineCount);
     }
 
     @Test
     void survivesNodeProcessCrashes() {
         for (var node : cluster.lab().servers()) {
             mirroredVm.assertUninterrupted(() -> {
-                cluster.lab().crash(node);
+                cluster.lab().crashNodeProcess(node);
                 cluster.lab().awaitReady(node, ClusterDriver.TIMEOUT);
             });
             assertThat(cluster.vm(VM).path("secondary").isNull()).isFalse();
@@ -130,13 +130,13 @@ class MirrorTest {
     @Test
     @Tag("smoke")
     void keepsDataWhenAllNodesLosePower() {
-        var lines = guest.append("kept").orElseThrow();
+        var lineCount = guest.appendLineToDisk("kept").orElseThrow();
         var epoch = cluster.epoch(VM);
-        cluster.lab().nodes().forEach(cluster.lab()::kill);
+        cluster.lab().nodes().forEach(cluster.lab()::cutPower);
         cluster.lab().nodes().forEach(cluster.lab()::start);
         cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         cluster.awaitNewerEpoch(VM, epoch, guest);
-        assertThat(guest.lineCount()).isEqualTo(lines);
+        assertThat(guest.diskLineCount()).isEqualTo(lineCount);
     }
 
     private static void stopVm() {
@@ -152,7 +152,7 @@ class MirrorTest {
      */
     @Test
     void startsFromOtherCopyWhenStoppedVmLosesOneDiskCopy() throws IOException {
-        var lines = guest.append("kept").orElseThrow();
+        var lineCount = guest.appendLineToDisk("kept").orElseThrow();
         stopVm();
         var firstServer = cluster.lab().servers().getFirst();
         var disks = cluster.lab().disksDirectory(firstServer);
@@ -164,18 +164,18 @@ class MirrorTest {
         // capacity, so the first server in the list is preferred.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
-                        assertThat(cluster.lab().log(firstServer))
+                        assertThat(cluster.lab().logFile(firstServer))
                                 .content()
                                 .containsPattern(VM + " is missing from \\S+"));
-        assertThat(guest.lineCount()).isEqualTo(lines);
+        assertThat(guest.diskLineCount()).isEqualTo(lineCount);
     }
 
     @Test
     void stoppedVmStartsFromEitherCopy() {
-        var lines = guest.append("kept").orElseThrow();
+        var lineCount = guest.appendLineToDisk("kept").orElseThrow();
         var server = cluster.serverOf(VM);
         stopVm();
-        cluster.lab().kill(server);
+        cluster.lab().cutPower(server);
         // Wait until the cluster has fenced (excluded) the failed server. Otherwise the start
         // command could go to that server, and the VM would have to wait for it to return.
         await().atMost(ClusterDriver.TIMEOUT)
@@ -190,6 +190,6 @@ class MirrorTest {
         mirroredVm.postAction("/start");
         cluster.awaitReachable(guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(server));
-        assertThat(guest.lineCount()).isEqualTo(lines);
+        assertThat(guest.diskLineCount()).isEqualTo(lineCount);
     }
 }

@@ -57,29 +57,29 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
      * lost. The disruption must terminate the guest, and return only when the guest runs again.
      */
     void assertKeepsWrites(Runnable disruption) {
-        var initialLines = guest.lineCount();
-        int acknowledgedLines;
+        var initialLineCount = guest.diskLineCount();
+        int acknowledgedCount;
         try (var writer = startWriter()) {
             disruption.run();
-            acknowledgedLines = writer.replyCount();
+            acknowledgedCount = writer.replyCount();
         }
         // The last line may have been written but not acknowledged.
-        assertThat(guest.lineCount())
-                .isBetween(initialLines + acknowledgedLines, initialLines + acknowledgedLines + 1);
+        assertThat(guest.diskLineCount())
+                .isBetween(initialLineCount + acknowledgedCount, initialLineCount + acknowledgedCount + 1);
     }
 
     /** Asserts that the disruption neither breaks a client's connection nor reboots the guest. */
     void assertUninterrupted(Runnable disruption) {
         var bootId = guest.bootId();
-        var initialLines = guest.lineCount();
+        var initialLineCount = guest.diskLineCount();
         try (var writer = startWriter()) {
             disruption.run();
-            var acknowledgedLines = writer.replyCount();
+            var acknowledgedCount = writer.replyCount();
             writer.awaitMoreReplies(50);
-            assertThat(guest.lineCount())
+            assertThat(guest.diskLineCount())
                     .isBetween(
-                            initialLines + acknowledgedLines,
-                            initialLines + writer.finish().size());
+                            initialLineCount + acknowledgedCount,
+                            initialLineCount + writer.finish().size());
         }
         assertThat(guest.bootId()).isEqualTo(bootId);
         cluster.awaitSingleQemu(name);

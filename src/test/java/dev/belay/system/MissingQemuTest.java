@@ -34,7 +34,7 @@ class MissingQemuTest {
                                                 && line.contains("/no/such/qemu-system")));
 
         awaitRejected(
-                ControlPlaneLossTest.spec("rejected"),
+                ControlPlaneLossTest.minimalVmSpec("rejected"),
                 "alpha",
                 "bravo",
                 "QEMU is missing",
@@ -45,13 +45,13 @@ class MissingQemuTest {
     }
 
     @Test
-    void usesServerWithQemuAndRejectsVmPinnedToOtherServer() throws IOException {
+    void startsVmOnlyOnServerThatHasQemu() throws IOException {
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
             cluster.createVm("web", TestVm.Disk.NONE);
             assertThat(cluster.lab().serversRunning("web")).containsExactly("alpha");
             var response =
                     awaitRejected(
-                            ControlPlaneLossTest.spec("rejected", "bravo"),
+                            ControlPlaneLossTest.minimalVmSpecPinnedTo("rejected", "bravo"),
                             "bravo",
                             "QEMU is missing");
             assertThat(response.errorText()).doesNotContain("alpha");
@@ -65,10 +65,10 @@ class MissingQemuTest {
      */
     @Test
     void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
-        var rejectIncoming =
+        var rejectIncomingPrelude =
                 "case \" $* \" in *' -incoming '*) echo incoming migration failed >&2; exit 1 ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncoming))) {
+            try (var _ = overrideQemu("bravo", writeQemuWrapper("no-incoming", rejectIncomingPrelude))) {
                 var vm =
                         TestVm.of("single")
                                 .withLevel("SYSTEM")
@@ -92,13 +92,13 @@ class MissingQemuTest {
     /** The VM cannot migrate because the servers report different QEMU versions. */
     @Test
     void maintenanceRestartsUnmigratableVmOnlyOnRequest() throws IOException {
-        var reportNewerVersion =
+        var newerVersionPrelude =
                 "case \" $* \" in *' --version '*) echo QEMU emulator version 11.99.0; exit ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
-            try (var _ = overrideQemu("bravo", writeQemuWrapper("newer", reportNewerVersion))) {
+            try (var _ = overrideQemu("bravo", writeQemuWrapper("newer", newerVersionPrelude))) {
                 // Start on the newer QEMU, because migration in the other direction is allowed.
                 cluster.postServerAction("alpha", "/maintenance");
-                var guest = cluster.createVmWithOneLine("stays");
+                var guest = cluster.createVmWithDiskData("stays");
                 cluster.postServerAction("alpha", "/activate");
                 var evacuatedServer = cluster.serverOf("stays");
                 var epoch = cluster.epoch("stays");
@@ -122,7 +122,7 @@ class MissingQemuTest {
                 cluster.awaitNewerEpoch("stays", epoch, guest);
                 assertThat(cluster.serverOf("stays"))
                         .isEqualTo(cluster.otherServer(evacuatedServer));
-                assertThat(guest.lineCount()).isEqualTo(1);
+                assertThat(guest.diskLineCount()).isEqualTo(1);
                 cluster.assertSingleQemu("stays");
                 await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
@@ -181,7 +181,7 @@ class MissingQemuTest {
      * configuration.
      */
     private ConfigOverride overrideQemu(String node, String qemu) throws IOException {
-        var config = cluster.lab().config(node);
+        var config = cluster.lab().configFile(node);
         var originalConfig = Files.readString(config);
         ConfigOverride override =
                 () -> {
@@ -199,7 +199,7 @@ class MissingQemuTest {
     }
 
     private void restartNode(String node) {
-        cluster.lab().crash(node);
+        cluster.lab().crashNodeProcess(node);
         cluster.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 }

@@ -72,7 +72,7 @@ class ModuleBoundariesTest {
     }
 
     @Test
-    void onlyToolAndFenceAgentsStartProcesses() {
+    void onlyToolClassAndListedPackagesStartProcesses() {
         noClasses()
                 .that()
                 .haveNameNotMatching("dev.belay.(os.Tool|(fencing|bench|chaos|programs)[.].*)")
@@ -93,7 +93,7 @@ class ModuleBoundariesTest {
     }
 
     @Test
-    void onlyHypervisorAdapterDependsOnQemu() {
+    void onlyListedPackagesDependOnQemu() {
         noClasses()
                 .that()
                 .resideOutsideOfPackages(
@@ -115,7 +115,7 @@ class ModuleBoundariesTest {
     }
 
     @Test
-    void handlersAccessClusterOnlyThroughAdminInterfaces() {
+    void httpResourcesAccessClusterOnlyThroughAdminInterfaces() {
         noClasses()
                 .that()
                 .implement(Resource.class)

@@ -17,7 +17,7 @@ class NewLabTest {
 
     @Test
     void allNodesHaveNewestClusterVersionOnceLabIsUp() {
-        assertThat(LAB.lab().apis())
+        assertThat(LAB.lab().apiUris())
                 .extracting(api ->
                         RawApi.call(api, "GET", "/api/v1/cluster/version", "")
                                 .body()

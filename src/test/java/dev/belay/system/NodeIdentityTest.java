@@ -46,7 +46,7 @@ class NodeIdentityTest {
                     .untilAsserted(() ->
                             assertThat(
                                             RawApi.call(
-                                                            cluster.lab().api(node),
+                                                            cluster.lab().apiUri(node),
                                                             "GET",
                                                             "/api/v1/servers",
                                                             "")
@@ -65,7 +65,7 @@ class NodeIdentityTest {
     void restartOfFirstListedNodeFormsNoSecondCluster() {
         var firstNode = cluster.lab().nodes().getFirst();
         for (int crash = 1; crash <= 2; crash++) {
-            cluster.lab().crash(firstNode);
+            cluster.lab().crashNodeProcess(firstNode);
             int expectedStarts = 1 + crash;
             // Poll the log, because the node reports ready shortly before it logs that it has
             // joined.
@@ -88,19 +88,19 @@ class NodeIdentityTest {
 
         assertThat(
                         startDuplicateExpectingFailure(
-                                server, server, Files.readString(cluster.lab().config(server))))
+                                server, server, Files.readString(cluster.lab().configFile(server))))
                 .as("with the same directory")
                 .contains("Data directory", "in use by another process");
         assertThat(
                         startDuplicateExpectingFailure(
-                                server, server, configWithSeparateDirectories(server)))
+                                server, server, configWithTempDirectories(server)))
                 .as("on the same machine, with a separate directory")
                 .contains("Address already in use");
         assertThat(
                         startDuplicateExpectingFailure(
                                 server,
                                 cluster.otherServer(server),
-                                configWithSeparateDirectories(server)))
+                                configWithTempDirectories(server)))
                 .as("on another machine")
                 .contains("Cannot assign requested address");
 
@@ -122,7 +122,7 @@ class NodeIdentityTest {
                                     server,
                                     "witness",
                                     alternateAddress.applyTo(
-                                            configWithSeparateDirectories(server))))
+                                            configWithTempDirectories(server))))
                     .as("as a voter")
                     .contains("voter " + server + " is missing", "unique name");
             var readmitPath = "/api/v1/servers/" + server + "/readmit";
@@ -151,7 +151,7 @@ class NodeIdentityTest {
         var server = cluster.otherServer(cluster.serverOf("kept"));
         var lab = cluster.lab();
 
-        lab.kill(server);
+        lab.cutPower(server);
         Files.move(lab.dataDirectory(server), lab.dataDirectory(server).resolveSibling("lost"));
         lab.start(server);
         awaitLogged(server, "voter " + server + " is missing");
@@ -189,7 +189,7 @@ class NodeIdentityTest {
                     .untilAsserted(() ->
                             assertThat(
                                             RawApi.call(
-                                                            cluster.lab().api(server),
+                                                            cluster.lab().apiUri(server),
                                                             "GET",
                                                             "/api/v1/health/ready",
                                                             "")
@@ -222,11 +222,11 @@ class NodeIdentityTest {
     @Test
     void serverRefusesToStartWithChangedLeaseSettings() throws Exception {
         var server = cluster.lab().servers().getLast();
-        var config = cluster.lab().config(server);
+        var config = cluster.lab().configFile(server);
         var originalConfig = Files.readString(config);
         try {
             Files.writeString(config, originalConfig + "\nbelay.lease.duration = 5s\n");
-            cluster.lab().crash(server);
+            cluster.lab().crashNodeProcess(server);
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().lastLogLines(server, 200))
@@ -234,7 +234,7 @@ class NodeIdentityTest {
                                             line -> line.contains("changed from 3000/500/250ms")));
         } finally {
             Files.writeString(config, originalConfig);
-            cluster.lab().kill(server);
+            cluster.lab().cutPower(server);
             cluster.lab().start(server);
         }
     }
@@ -258,7 +258,7 @@ class NodeIdentityTest {
      * quorum.
      */
     private void createStoppedVm(String vm, String failedServer) {
-        var api = cluster.lab().api(cluster.otherServer(failedServer));
+        var api = cluster.lab().apiUri(cluster.otherServer(failedServer));
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
@@ -266,7 +266,7 @@ class NodeIdentityTest {
                                                 api,
                                                 "POST",
                                                 "/api/v1/vms?start=false",
-                                                ControlPlaneLossTest.spec(vm))
+                                                ControlPlaneLossTest.minimalVmSpec(vm))
                                         .status()
                                 == 201);
     }
@@ -291,7 +291,7 @@ class NodeIdentityTest {
                     var spec =
                             "{\"name\": \"%s\", \"memoryMiB\": 64, \"disks\": [%s]}"
                                     .formatted(name, disks);
-                    var api = cluster.lab().api(cluster.otherServer(failedServer));
+                    var api = cluster.lab().apiUri(cluster.otherServer(failedServer));
                     // 409 means that an earlier attempt created the VM but its response was lost.
                     assertThat(RawApi.call(api, "POST", "/api/v1/vms?start=false", spec).status())
                             .isIn(201, 409);
@@ -308,7 +308,7 @@ class NodeIdentityTest {
                     .untilAsserted(() ->
                             assertThat(
                                             RawApi.call(
-                                                            cluster.lab().api(node),
+                                                            cluster.lab().apiUri(node),
                                                             "GET",
                                                             "/api/v1/vms/" + vm,
                                                             "")
@@ -368,7 +368,7 @@ class NodeIdentityTest {
      */
     private String nonVoterConfig(AlternateAddress alternateAddress, String server)
             throws IOException {
-        var config = configWithSeparateDirectories(server);
+        var config = configWithTempDirectories(server);
         var originalEntry =
                 config.lines()
                         .filter(line -> line.contains("{ name = \"%s\",".formatted(server)))
@@ -384,8 +384,8 @@ class NodeIdentityTest {
                                 + originalEntry.replace('"' + server + '"', "\"charlie\""));
     }
 
-    private String configWithSeparateDirectories(String server) throws IOException {
-        return Files.readString(cluster.lab().config(server))
+    private String configWithTempDirectories(String server) throws IOException {
+        return Files.readString(cluster.lab().configFile(server))
                 .replace(
                         cluster.lab().dataDirectory(server).toString(),
                         directory.resolve("data").toString())

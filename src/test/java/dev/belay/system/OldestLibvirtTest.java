@@ -34,22 +34,22 @@ class OldestLibvirtTest {
                         "web",
                         LibvirtTest.IMAGE_DIRECTORY,
                         "--disk path=/var/lib/libvirt/images/scsi.raw,size=0.01,format=raw,bus=scsi --controller scsi,model=virtio-scsi --disk path=/var/lib/libvirt/images/sata.qcow2,size=0.01,bus=sata --disk device=cdrom");
-        vm.runBelay("alpha", "adopt --mirror");
+        vm.runBelayVmCommand("alpha", "adopt --mirror");
         vm.start();
         var alpha = vm.libvirtOn("alpha");
-        var backups = LAB.lab().sharedDirectory() + "/backups";
-        alpha.run("mkdir " + backups);
-        vm.runBelay("alpha", "backup --to " + backups);
+        var backupDirectory = LAB.lab().sharedDirectory() + "/backups";
+        alpha.run("mkdir " + backupDirectory);
+        vm.runBelayVmCommand("alpha", "backup --to " + backupDirectory);
         assertThat(
                         alpha.tryRun(
                                         alpha.belayCommand(
-                                                "vm restore --replace " + backups + "/web-*"))
+                                                "vm restore --replace " + backupDirectory + "/web-*"))
                                 .output())
                 .contains("would remove it from libvirt");
         vm.interfereViaLibvirt();
         vm.migrate();
-        vm.failDisk();
-        vm.cutPower();
-        vm.releaseAndBoot();
+        vm.assertSurvivesDiskFailure();
+        vm.assertSurvivesPowerCut();
+        vm.releaseAndBootInLibvirt();
     }
 }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("backup")
 class OverlappingOperationsTest {
-    private static final Path BLOCK_MARKER = Path.of("target/overlap/blocked").toAbsolutePath();
+    private static final Path COPYING_BLOCKED_MARKER = Path.of("target/overlap/blocked").toAbsolutePath();
 
     @RegisterExtension
     static final LabExtension LAB =
@@ -38,9 +38,9 @@ class OverlappingOperationsTest {
 
     private static String installBlockingQemuImg() {
         try {
-            var directory = Files.createDirectories(BLOCK_MARKER.resolveSibling(""));
-            Files.deleteIfExists(BLOCK_MARKER);
-            Script.installFake(
+            var directory = Files.createDirectories(COPYING_BLOCKED_MARKER.resolveSibling(""));
+            Files.deleteIfExists(COPYING_BLOCKED_MARKER);
+            Script.installFakeProgram(
                     directory,
                     "qemu-img",
                     """
@@ -48,7 +48,7 @@ class OverlappingOperationsTest {
                     case $1 in convert | rebase) while [ -e '%s' ]; do sleep 0.05; done ;; esac
                     exec '%s' "$@"
                     """
-                            .formatted(BLOCK_MARKER, System.getenv("BELAY_QEMU_IMG")));
+                            .formatted(COPYING_BLOCKED_MARKER, System.getenv("BELAY_QEMU_IMG")));
             return directory.resolve("qemu-img").toString();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -56,10 +56,10 @@ class OverlappingOperationsTest {
     }
 
     @Test
-    void snapshotDelaysMigrationAndStopButNotKillOrServerShutdown() throws IOException {
+    void migrationAndGracefulStopWaitForSnapshot() throws IOException {
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
         awaitProtected();
-        guest.append("first");
+        guest.appendLineToDisk("first");
 
         startBlockedSnapshot("one");
         var target = cluster.otherServer(cluster.serverOf("web"));
@@ -69,42 +69,42 @@ class OverlappingOperationsTest {
             assertThat(RawApi.call(lab, "POST", "/api/v1/vms/web/" + job, "").errorText())
                     .contains("migration of VM 'web'");
         }
-        finishSnapshot();
+        unblockAndAwaitSnapshot();
         awaitCondition(() -> cluster.serverOf("web").equals(target));
         awaitProtected();
 
         startBlockedSnapshot("two");
         assertThat(lab.post("/api/v1/vms/web/stop?kill=true").at("/warnings/0").asText())
                 .contains("aborts the snapshot");
-        assertThat(awaitTask("FAILED").path("message").asText()).contains("powered off");
-        Files.delete(BLOCK_MARKER);
+        assertThat(awaitTaskOutcome("FAILED").path("message").asText()).contains("powered off");
+        Files.delete(COPYING_BLOCKED_MARKER);
         awaitVmState("Stopped");
         lab.post("/api/v1/vms/web/start");
         awaitProtected();
         cluster.awaitReachable(guest);
 
         runBelay("vm snapshot web three --wait");
-        guest.append("second");
+        guest.appendLineToDisk("second");
         startBlockedSnapshot("four");
         lab.post("/api/v1/vms/web/stop");
-        assertThat(guest.append("after the snapshot")).contains(3L);
+        assertThat(guest.appendLineToDisk("after the snapshot")).contains(3L);
         assertThat(cluster.vm("web").path("explanation").asText()).contains("shutdown is waiting");
-        finishSnapshot();
+        unblockAndAwaitSnapshot();
         awaitVmState("Stopped");
 
         // After a revert, starting the VM first copies the snapshot's disk. Stopping the VM must
         // cancel that copy.
         runBelay("vm revert web four --yes");
-        Files.createFile(BLOCK_MARKER);
+        Files.createFile(COPYING_BLOCKED_MARKER);
         lab.post("/api/v1/vms/web/start");
         awaitCondition(() -> cluster.vm("web").at("/transfer/totalBytes").asLong() > 0);
         lab.post("/api/v1/vms/web/stop");
         awaitVmState("Stopped");
-        Files.delete(BLOCK_MARKER);
+        Files.delete(COPYING_BLOCKED_MARKER);
         lab.post("/api/v1/vms/web/start");
         awaitProtected();
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isEqualTo(2);
+        assertThat(guest.diskLineCount()).isEqualTo(2);
 
         startBlockedSnapshot("five");
         var bootId = guest.bootId();
@@ -114,17 +114,17 @@ class OverlappingOperationsTest {
     }
 
     private void startBlockedSnapshot(String name) throws IOException {
-        Files.createFile(BLOCK_MARKER);
+        Files.createFile(COPYING_BLOCKED_MARKER);
         runBelay("vm snapshot web " + name);
         awaitCondition(() -> latestTask().path("totalBytes").asLong() > 0);
     }
 
-    private void finishSnapshot() throws IOException {
-        Files.delete(BLOCK_MARKER);
-        awaitTask("DONE");
+    private void unblockAndAwaitSnapshot() throws IOException {
+        Files.delete(COPYING_BLOCKED_MARKER);
+        awaitTaskOutcome("DONE");
     }
 
-    private JsonNode awaitTask(String state) {
+    private JsonNode awaitTaskOutcome(String state) {
         awaitCondition(() -> !latestTask().path("state").asText().equals("RUNNING"));
         var task = latestTask();
         assertThat(task.path("state").asText()).as("%s", task).isEqualTo(state);
@@ -140,7 +140,7 @@ class OverlappingOperationsTest {
     }
 
     private void awaitProtected() {
-        new DebianServer(lab, "web", "").awaitProtected();
+        new DebianTestVm(lab, "web", "").awaitProtected();
     }
 
     private static void awaitCondition(Callable<Boolean> condition) {

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 @Tag("packaging")
 class PackageTest {
     private static final Path WORK_DIRECTORY = Path.of("target/package-test").toAbsolutePath();
-    private static final Path ROOT = WORK_DIRECTORY.resolve("root");
-    private static final String SCRIPT = "resources/clean-root.sh";
+    private static final Path CLEAN_ROOT = WORK_DIRECTORY.resolve("root");
+    private static final String CLEAN_ROOT_SCRIPT = "resources/clean-root.sh";
 
     @BeforeAll
     static void buildPackageAndRootFileSystem() throws IOException {
@@ -36,15 +36,15 @@ class PackageTest {
                 "deb",
                 "--out",
                 packages.toString());
-        Script.run(SCRIPT, "make", ROOT.toString());
+        Script.run(CLEAN_ROOT_SCRIPT, "make", CLEAN_ROOT.toString());
         Script.run(
                 "sh",
                 "-c",
                 "cp \"$(../../deployment/setup/release.sh --packaged)\"/packages/*.deb \"$0\"",
-                ROOT.resolve("root/released.deb").toString());
+                CLEAN_ROOT.resolve("root/released.deb").toString());
         try (var debFiles = Files.newDirectoryStream(packages, "*.deb")) {
             for (var file : debFiles) {
-                Files.move(file, ROOT.resolve("root").resolve(file.getFileName()));
+                Files.move(file, CLEAN_ROOT.resolve("root").resolve(file.getFileName()));
             }
         }
     }
@@ -126,9 +126,9 @@ class PackageTest {
     void vmKeepsRunningWhileNodeIsUpdated() throws IOException {
         var output =
                 Script.run(
-                        SCRIPT,
+                        CLEAN_ROOT_SCRIPT,
                         "run",
-                        ROOT.toString(),
+                        CLEAN_ROOT.toString(),
                         """
                         dpkg --remove belay
                         rm -rf /var/lib/belay
@@ -182,7 +182,7 @@ class PackageTest {
         runInCleanRoot("test -r /usr/lib/belay/sbom.cdx.json");
 
         var sbom =
-                new ObjectMapper().readTree(ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
+                new ObjectMapper().readTree(CLEAN_ROOT.resolve("usr/lib/belay/sbom.cdx.json").toFile());
         assertThat(sbom.findValuesAsText("name"))
                 .contains(
                         "qemu-system-x86",
@@ -202,13 +202,13 @@ class PackageTest {
     void installedManualIncludesAllLinkTargets() throws IOException {
         runInCleanRoot("test -r /usr/share/doc/belay/belay-defaults.conf");
 
-        LinkChecker.checkAllPages(ROOT.resolve("usr/lib/belay/docs"));
+        LinkChecker.checkAllPages(CLEAN_ROOT.resolve("usr/lib/belay/docs"));
     }
 
     /** Installs the package in the clean root file system, and runs the script there. */
     private static String runInCleanRoot(String script) throws IOException {
         return Script.run(
-                SCRIPT, "run", ROOT.toString(), "dpkg --install /root/belay_*.deb\n" + script);
+                CLEAN_ROOT_SCRIPT, "run", CLEAN_ROOT.toString(), "dpkg --install /root/belay_*.deb\n" + script);
     }
 
     @Test

@@ -39,7 +39,7 @@ final class PacketFilterMonitor implements AutoCloseable {
     }
 
     private void poll() {
-        var serversRunningVm = lab.runningQemus(vm).stream().map(Lab.Qemu::node).toList();
+        var serversRunningVm = lab.unpausedQemus(vm).stream().map(Lab.Qemu::node).toList();
         if (serversRunningVm.size() < 2) {
             return;
         }
@@ -57,7 +57,7 @@ final class PacketFilterMonitor implements AutoCloseable {
     }
 
     private boolean isForwarding(String server) {
-        return !lab.openTaps(server).isEmpty();
+        return !lab.unblockedTaps(server).isEmpty();
     }
 
     /** Returns the number of polls that found at least two running QEMUs. */
@@ -65,7 +65,7 @@ final class PacketFilterMonitor implements AutoCloseable {
         return sampleCount;
     }
 
-    synchronized void check() {
+    synchronized void assertNoViolation() {
         assertThat(thread.isAlive()).as("monitor thread is alive").isTrue();
         assertThat(violations)
                 .as("servers that forwarded the packets of %s at the same time", vm)

@@ -39,7 +39,7 @@ class ProcessLossTest {
         var bootId = guest.bootId();
         var initialQemus = cluster.lab().qemus("web");
 
-        cluster.lab().crash(server);
+        cluster.lab().crashNodeProcess(server);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->
@@ -89,18 +89,18 @@ class ProcessLossTest {
         var server = cluster.serverOf("sturdy");
         var epoch = cluster.epoch("sturdy");
         var initialQemus = cluster.lab().qemus("sturdy");
-        try (var history =
+        try (var historyChecker =
                 VmHistoryChecker.start(cluster.lab(), "sturdy", guest, TestVm.Disk.SHARED)) {
             for (int crash = 1; crash <= 3; crash++) {
-                cluster.lab().crash(server);
+                cluster.lab().crashNodeProcess(server);
                 cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
             }
 
             cluster.awaitReachable(guest);
             assertThat(cluster.lab().qemus("sturdy")).isEqualTo(initialQemus);
             assertThat(cluster.epoch("sturdy")).isEqualTo(epoch);
-            assertThat(history.bootCount()).isEqualTo(1);
-            history.check();
+            assertThat(historyChecker.bootCount()).isEqualTo(1);
+            historyChecker.check();
         }
         cluster.deleteVm("sturdy");
     }
@@ -113,12 +113,12 @@ class ProcessLossTest {
     void blocksPrimaryOutputWhenNodeProcessExits() {
         try (var lockstepVm = LockstepVmDriver.create(cluster.lab())) {
             var primary = lockstepVm.primary();
-            assertThat(cluster.lab().openTaps(primary)).isNotEmpty();
+            assertThat(cluster.lab().unblockedTaps(primary)).isNotEmpty();
 
             lockstepVm.assertUninterruptedWithWrites(
                     () -> cluster.lab().crashWithoutRestart(primary), lockstepVm.secondary());
 
-            assertThat(cluster.lab().openTaps(primary)).isEmpty();
+            assertThat(cluster.lab().unblockedTaps(primary)).isEmpty();
             cluster.lab().start(primary);
             cluster.lab().awaitReady(ClusterDriver.TIMEOUT);
         }
@@ -127,7 +127,7 @@ class ProcessLossTest {
 
     @Test
     void vmFailsOverWhenNodeProcessStaysDown() {
-        var guest = cluster.createVmWithOneLine("orphan");
+        var guest = cluster.createVmWithDiskData("orphan");
         var server = cluster.serverOf("orphan");
         var epoch = cluster.epoch("orphan");
 
@@ -148,7 +148,7 @@ class ProcessLossTest {
 
     @Test
     void vmRestartsOnSameServerWhenQemuCrashes() {
-        var guest = cluster.createVmWithOneLine("killed");
+        var guest = cluster.createVmWithDiskData("killed");
         var server = cluster.serverOf("killed");
         var epoch = cluster.epoch("killed");
 
@@ -158,7 +158,7 @@ class ProcessLossTest {
         cluster.awaitNewerEpoch("killed", epoch, guest);
 
         assertThat(cluster.serverOf("killed")).isEqualTo(server);
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         assertThat(cluster.lastFailoverReport("killed").path("cause").asText())
                 .contains("QEMU exited");
         cluster.assertSingleQemu("killed");

@@ -11,14 +11,14 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@code prune-jars.sh}, which deletes jars that are no longer on the class path. */
 class PruneJarsTest {
-    @TempDir Path target;
+    @TempDir Path buildDirectory;
 
-    private String[] pruneAndListRemainingJars(List<String> jars) throws IOException {
-        var lib = Files.createDirectory(target.resolve("lib"));
-        for (var jar : jars) {
+    private String[] pruneAndListRemainingJars(List<String> initialJars) throws IOException {
+        var lib = Files.createDirectory(buildDirectory.resolve("lib"));
+        for (var jar : initialJars) {
             Files.createFile(lib.resolve(jar));
         }
-        Files.createFile(target.resolve("belay.aot"));
+        Files.createFile(buildDirectory.resolve("belay.aot"));
         Script.run(
                 "../../deployment/setup/prune-jars.sh",
                 lib.toString(),
@@ -37,12 +37,12 @@ class PruneJarsTest {
                                         "log-core-2.jar",
                                         "core-2.jar")))
                 .containsExactly("log-core-2.jar");
-        assertThat(target.resolve("belay.aot")).doesNotExist();
+        assertThat(buildDirectory.resolve("belay.aot")).doesNotExist();
     }
 
     @Test
     void keepsAotCacheWhenClassPathIsUnchanged() throws IOException {
         assertThat(pruneAndListRemainingJars(List.of("belay-2.jar", "log-core-2.jar"))).hasSize(2);
-        assertThat(target.resolve("belay.aot")).exists();
+        assertThat(buildDirectory.resolve("belay.aot")).exists();
     }
 }

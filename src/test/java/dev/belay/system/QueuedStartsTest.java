@@ -57,7 +57,7 @@ class QueuedStartsTest {
             assertThat(cluster.serverOf(vmName(priority))).isEqualTo(failedServer);
         }
 
-        cluster.lab().kill(failedServer);
+        cluster.lab().cutPower(failedServer);
         var queuePositions = new TreeSet<Integer>();
         await().atMost(ClusterDriver.TIMEOUT)
                 .pollInterval(Duration.ofMillis(50))
@@ -77,7 +77,7 @@ class QueuedStartsTest {
                 });
 
         assertThat(queuePositions).as("reported queue positions").contains(1, 2);
-        var startOrder =
+        var prioritiesInStartOrder =
                 priorities.stream()
                         .sorted(
                                 Comparator.comparing(
@@ -85,14 +85,14 @@ class QueuedStartsTest {
                         .toList();
         // The first two VMs may start out of order, because the other start commands may not have
         // arrived yet.
-        assertThat(startOrder.indexOf(VM_COUNT)).as("%s", startOrder).isLessThanOrEqualTo(2);
-        assertThat(startOrder.subList(2, VM_COUNT))
-                .as("%s", startOrder)
+        assertThat(prioritiesInStartOrder.indexOf(VM_COUNT)).as("%s", prioritiesInStartOrder).isLessThanOrEqualTo(2);
+        assertThat(prioritiesInStartOrder.subList(2, VM_COUNT))
+                .as("%s", prioritiesInStartOrder)
                 .isSortedAccordingTo(Comparator.reverseOrder());
     }
 
     private long qemuStartTicks(String vm, String server) {
-        List<Lab.Qemu> qemus = cluster.lab().runningQemus(vm);
+        List<Lab.Qemu> qemus = cluster.lab().unpausedQemus(vm);
         return qemus.stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()

@@ -28,12 +28,12 @@ final class RawApi {
 
     private RawApi() {}
 
-    static Response call(Lab lab, String method, String path, String json) {
-        return call(lab.apis().getFirst(), method, path, json);
+    static Response call(Lab lab, String method, String path, String jsonBody) {
+        return call(lab.apiUris().getFirst(), method, path, jsonBody);
     }
 
-    static Response call(URI api, String method, String path, String json) {
-        var response = send(api, method, path, json);
+    static Response call(URI apiUri, String method, String path, String jsonBody) {
+        var response = send(apiUri, method, path, jsonBody);
         try {
             return new Response(
                     response.statusCode(),
@@ -44,28 +44,28 @@ final class RawApi {
     }
 
     static String getText(Lab lab, String path) {
-        return send(lab.apis().getFirst(), "GET", path, "").body();
+        return send(lab.apiUris().getFirst(), "GET", path, "").body();
     }
 
     /** Returns the time on the node's own clock, with a resolution of one second. */
-    static Instant nodeTime(URI api) {
-        var date = send(api, "GET", "/health/live", "").headers().firstValue("Date").orElseThrow();
+    static Instant nodeTime(URI apiUri) {
+        var date = send(apiUri, "GET", "/health/live", "").headers().firstValue("Date").orElseThrow();
         return DateTimeFormatter.RFC_1123_DATE_TIME.parse(date, Instant::from);
     }
 
-    private static HttpResponse<String> send(URI api, String method, String path, String json) {
+    private static HttpResponse<String> send(URI apiUri, String method, String path, String jsonBody) {
         // Each request uses a new client, because a pooled connection would outlive a node that
         // loses power.
         try (var client = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(5)).build()) {
             var request =
-                    HttpRequest.newBuilder(api.resolve(path))
+                    HttpRequest.newBuilder(apiUri.resolve(path))
                             .timeout(Duration.ofSeconds(20))
                             .header("Content-Type", "application/json")
                             .method(
                                     method,
-                                    json.isEmpty()
+                                    jsonBody.isEmpty()
                                             ? BodyPublishers.noBody()
-                                            : BodyPublishers.ofString(json))
+                                            : BodyPublishers.ofString(jsonBody))
                             .build();
             return client.send(request, BodyHandlers.ofString());
         } catch (IOException e) {

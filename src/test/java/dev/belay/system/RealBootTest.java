@@ -37,11 +37,11 @@ class RealBootTest {
         Directories.delete(payload.resolve("stage"));
         Files.copy(Path.of("resources/real-boot.sh"), payload.resolve("run"));
 
-        assertThat(bootAndCutPowerAt("boot 2 passed")).contains("boot 1 passed", "boot 2 passed");
-        assertThat(bootAndCutPowerAt("boot 3 passed")).contains("boot 3 passed");
+        assertThat(bootAndCutPowerAfterLine("boot 2 passed")).contains("boot 1 passed", "boot 2 passed");
+        assertThat(bootAndCutPowerAfterLine("boot 3 passed")).contains("boot 3 passed");
     }
 
-    private List<String> bootAndCutPowerAt(String finalLine) throws IOException {
+    private List<String> bootAndCutPowerAfterLine(String finalLine) throws IOException {
         var host =
                 new ProcessBuilder("resources/emulated-host.sh", dir.toString())
                         .redirectErrorStream(true)

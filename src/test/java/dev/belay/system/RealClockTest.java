@@ -33,7 +33,7 @@ class RealClockTest {
     @RegisterExtension static final LabExtension LAB = new LabExtension(VM);
 
     @Test
-    void correctsClockDriftAndWarnsIfGuestAgentIsStopped() throws IOException {
+    void correctsDriftWithGuestAgentAndWarnsWithoutIt() throws IOException {
         var cluster = new ClusterDriver(LAB.lab());
         var guest = DebianGuest.create(LAB.lab(), VM, System.err::println);
         await().atMost(COPY_TIMEOUT)
@@ -47,7 +47,7 @@ class RealClockTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> {
-                    CommandClient.asRoot(guest, "date --set='1 minute ago'").exchange(1);
+                    CommandClient.forRootCommand(guest, "date --set='1 minute ago'").sendAndCheckReply(1);
                     return clockError(guest).compareTo(TOLERANCE) > 0;
                 });
         LAB.lab().post(VM_PATH + "/move?to=" + target);
@@ -65,7 +65,7 @@ class RealClockTest {
                                 > 3 * TOLERANCE.toMillis());
         awaitAccurateClock(guest);
 
-        CommandClient.asRoot(guest, "systemctl stop qemu-guest-agent").exchange(1);
+        CommandClient.forRootCommand(guest, "systemctl stop qemu-guest-agent").sendAndCheckReply(1);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
@@ -73,7 +73,7 @@ class RealClockTest {
                     assertThat(clockError(guest)).isGreaterThan(TOLERANCE);
                 });
 
-        CommandClient.asRoot(guest, "systemctl start qemu-guest-agent").exchange(1);
+        CommandClient.forRootCommand(guest, "systemctl start qemu-guest-agent").sendAndCheckReply(1);
         awaitAccurateClock(guest);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()

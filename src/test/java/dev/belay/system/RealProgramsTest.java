@@ -66,9 +66,9 @@ class RealProgramsTest {
      */
     private static void cutPowerAndVerify(
             String server, ClusterDriver cluster, PersistentClients clients) {
-        clients.awaitReplies();
-        LAB.lab().kill(server);
-        clients.awaitReplies();
+        clients.awaitMoreReplies();
+        LAB.lab().cutPower(server);
+        clients.awaitMoreReplies();
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() ->

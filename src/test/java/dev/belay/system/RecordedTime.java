@@ -21,16 +21,16 @@ final class RecordedTime {
     private RecordedTime() {}
 
     /** Returns the environment variables that set a process's wall clock to {@code time}. */
-    static Map<String, String> environment(Instant time, Path directory) {
-        var library = directory.resolve("clock.so").toString();
-        var offsetBytes =
+    static Map<String, String> environment(Instant time, Path workDirectory) {
+        var library = workDirectory.resolve("clock.so").toString();
+        var encodedOffset =
                 ByteBuffer.allocate(Long.BYTES)
                         .order(ByteOrder.nativeOrder())
                         .putLong(Duration.between(Instant.now(), time).toNanos());
         try {
             Script.run(
                     "gcc", "-shared", "-fPIC", "-O2", "-o", library, CLOCK_LIBRARY_SOURCE, "-ldl");
-            var offsetFile = Files.write(directory.resolve("clock"), offsetBytes.array());
+            var offsetFile = Files.write(workDirectory.resolve("clock"), encodedOffset.array());
             return Map.of("LD_PRELOAD", library, "BELAY_LAB_CLOCK", offsetFile.toString());
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -66,16 +66,16 @@ class RejoinTest {
     @Test
     @Order(2)
     void witnessRestartsAndRejoinsIfItJoinedViaRemovedNode() {
-        lab.kill("witness");
-        awaitRemoved("witness", "alpha");
-        awaitRemoved("witness", "bravo");
-        lab.cut("alpha", Lab.Direction.BOTH);
-        awaitRemoved("bravo", "alpha");
+        lab.cutPower("witness");
+        awaitRemovalOf("witness", "alpha");
+        awaitRemovalOf("witness", "bravo");
+        lab.cutNetwork("alpha", Lab.Direction.BOTH);
+        awaitRemovalOf("bravo", "alpha");
         lab.start("witness");
         lab.awaitReady("witness", ClusterDriver.TIMEOUT);
         long oldPid = cluster.nodePid("witness");
 
-        lab.heal("alpha");
+        lab.healNetwork("alpha");
 
         awaitLogged("witness", "a cluster without this node", "rejoin");
         await("the witness restarts")
@@ -84,15 +84,15 @@ class RejoinTest {
                 .until(() -> cluster.nodePid("witness") != oldPid);
         lab.awaitReady(ClusterDriver.TIMEOUT);
         var server = cluster.serverOf("web");
-        cluster.awaitForecast(server, "web", "BOOTS");
-        lab.kill(server);
+        cluster.awaitFailoverForecast(server, "web", "BOOTS");
+        lab.cutPower(server);
         await("the VM fails over")
                 .atMost(ClusterDriver.TIMEOUT)
                 .until(() -> lab.serversRunning("web").contains(cluster.otherServer(server)));
     }
 
-    private static void awaitRemoved(String node, String observer) {
-        awaitLogged(observer, "UID is now quarantined", lab.clusterAddress(node));
+    private static void awaitRemovalOf(String removedNode, String observer) {
+        awaitLogged(observer, "UID is now quarantined", lab.clusterAddress(removedNode));
     }
 
     /**

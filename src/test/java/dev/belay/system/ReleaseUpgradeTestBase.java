@@ -168,7 +168,7 @@ abstract class ReleaseUpgradeTestBase {
         }
 
         /** Maps each VM name to the recorded line count and SHA-256 of its guest's data file. */
-        Map<String, String> diskChecksums() throws IOException {
+        Map<String, String> checksumsByVm() throws IOException {
             var vmNames =
                     jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
             return Files.readAllLines(directory.resolve("disks.txt")).stream()
@@ -206,7 +206,7 @@ abstract class ReleaseUpgradeTestBase {
     void preservesAllEvents() {
         var expected = recording.json("events.json").path("events");
 
-        awaitThat(() -> {
+        assertEventually(() -> {
             var actual = get("/api/v1/events?max=" + expected.size()).path("events");
             assertThat(actual).hasSameSizeAs(expected);
             assertThat(actual).zipSatisfy(expected, ReleaseUpgradeTestBase::assertContainsJson);
@@ -218,7 +218,7 @@ abstract class ReleaseUpgradeTestBase {
         for (var vm : recording.jsonLines("failovers.jsonl")) {
             var expected = vm.path("failovers").valueStream().toArray(JsonNode[]::new);
             var path = "/api/v1/vms/" + vm.path("vm").asText() + "/failovers";
-            awaitThat(() -> {
+            assertEventually(() -> {
                 var actual = get(path);
                 assertThat(actual.size()).isGreaterThanOrEqualTo(expected.length);
                 for (int k = 0; k < expected.length; k++) {
@@ -231,14 +231,14 @@ abstract class ReleaseUpgradeTestBase {
     @Test
     void preservesVmsAndServers() {
         for (var expected : recording.jsonLines("vms.jsonl")) {
-            awaitThat(() ->
+            assertEventually(() ->
                     assertUnchangedExcept(
                             expected,
                             cluster.vm(expected.path("name").asText()),
                             VOLATILE_VM_FIELDS));
         }
         for (var expected : recording.json("servers.json")) {
-            awaitThat(() ->
+            assertEventually(() ->
                     assertUnchangedExcept(
                             expected,
                             cluster.node(expected.path("name").asText()),
@@ -259,7 +259,7 @@ abstract class ReleaseUpgradeTestBase {
                         .filter(vm -> vm.path("name").asText().equals(LOCKSTEP_VM))
                         .findFirst()
                         .orElseThrow();
-        awaitThat(() -> {
+        assertEventually(() -> {
             var actual = cluster.vm(LOCKSTEP_VM);
             assertThat(actual.path("state").asText()).isEqualTo("Lockstep");
             assertThat(actual.path("epoch").asLong())
@@ -267,14 +267,14 @@ abstract class ReleaseUpgradeTestBase {
         });
         cluster.lab().post("/api/v1/vms/" + LOCKSTEP_VM + "/protect?level=restart");
 
-        recording.diskChecksums().forEach(this::awaitChecksum);
+        recording.checksumsByVm().forEach(this::awaitChecksum);
     }
 
     /** The cluster may be several versions behind, and reaches the newest version in one step. */
     @Test
     @Order(Order.DEFAULT + 2)
     void updateCanBeFinished() {
-        awaitThat(cluster::finishUpdate);
+        assertEventually(cluster::finishUpdate);
 
         assertThat(get("/api/v1/cluster/version").path("version").asInt())
                 .isEqualTo(ClusterVersion.NEWEST);
@@ -282,7 +282,7 @@ abstract class ReleaseUpgradeTestBase {
 
     /** Waits until the guest reports the expected line count and SHA-256 of its data file. */
     void awaitChecksum(String vm, String expectedChecksum) {
-        awaitThat(() -> {
+        assertEventually(() -> {
             var address = cluster.vm(vm).path("address").asText();
             assertThat(onGuestNetwork(() -> requestChecksum(address)))
                     .as(vm)
@@ -291,7 +291,7 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     /** Retries an assertion, because a restarted node may still be replaying its journal. */
-    static void awaitThat(ThrowingRunnable assertion) {
+    static void assertEventually(ThrowingRunnable assertion) {
         await().atMost(ClusterDriver.TIMEOUT).ignoreExceptions().untilAsserted(assertion);
     }
 

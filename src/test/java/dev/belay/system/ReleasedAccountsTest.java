@@ -16,24 +16,24 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class ReleasedAccountsTest {
-    private static final Path RECORDING = Path.of("releases/0.2.0/accounts").toAbsolutePath();
-    private static final Instant RESTART_TIME = Instant.parse("2026-12-26T18:11:00Z");
+    private static final Path RECORDED_CLUSTER_DIR = Path.of("releases/0.2.0/accounts").toAbsolutePath();
+    private static final Instant SIMULATED_RESTART_TIME = Instant.parse("2026-12-26T18:11:00Z");
 
     @TempDir Path directory;
 
     @Test
     void passwordsAndTokenWorkAfterUpgrade() throws IOException {
-        Script.run("tar", "xJf", RECORDING + "/data.tar.xz", "-C", directory.toString());
+        Script.run("tar", "xJf", RECORDED_CLUSTER_DIR + "/data.tar.xz", "-C", directory.toString());
         try (var machines =
-                new BareMachines(directory, RecordedTime.environment(RESTART_TIME, directory))) {
+                new BareMachines(directory, RecordedTime.environment(SIMULATED_RESTART_TIME, directory))) {
             for (var machine : BareMachines.NAMES) {
                 machines.run(machine, "systemctl enable --now belay-node");
             }
-            ReleaseUpgradeTestBase.awaitThat(() ->
+            ReleaseUpgradeTestBase.assertEventually(() ->
                     assertThat(machines.run("alpha", "belay server list"))
                             .containsPattern("(?s)alpha .* up .*bravo .* up .*witness .* up "));
             // The remote API port may open up to a second after the local API is available.
-            ReleaseUpgradeTestBase.awaitThat(
+            ReleaseUpgradeTestBase.assertEventually(
                     () -> machines.run("bravo", "bash -c '</dev/tcp/10.98.0.11/7350'"));
 
             assertThat(logIn(machines, "ada", "correct horse")).contains("ada, admin");
@@ -55,13 +55,13 @@ class ReleasedAccountsTest {
         return machines.run(
                 "bravo",
                 "echo '%s' | HOME=%s belay login 10.98.0.11:7350 --user %s --fingerprint $(cat %s/fingerprint)"
-                        .formatted(password, directory, user, RECORDING));
+                        .formatted(password, directory, user, RECORDED_CLUSTER_DIR));
     }
 
     private String runWithToken(BareMachines machines, String command) throws IOException {
         return machines.run(
                 "bravo",
                 "belay %s --api https://10.98.0.11:7350 --token-file %s/token --ca-file %s/alpha/data/endpoint.pem"
-                        .formatted(command, RECORDING, directory));
+                        .formatted(command, RECORDED_CLUSTER_DIR, directory));
     }
 }

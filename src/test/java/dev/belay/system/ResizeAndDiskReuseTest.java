@@ -52,7 +52,7 @@ class ResizeAndDiskReuseTest {
     }
 
     /** Returns a specification that recreates the VM. */
-    private ObjectNode spec() {
+    private ObjectNode specToRecreateVm() {
         var vm = cluster.vm(VM);
         var spec = new ObjectMapper().createObjectNode();
         for (var field : new String[] {"name", "memoryMiB", "kernel", "initrd", "commandLine"}) {
@@ -69,7 +69,7 @@ class ResizeAndDiskReuseTest {
     void keepsDataWhenVmIsResizedAndNewVmInheritsDisk() {
         var mirroredVm = MirroredVmDriver.create(cluster, VM);
         var guest = mirroredVm.guest();
-        assertThat(guest.append("first")).contains(1L);
+        assertThat(guest.appendLineToDisk("first")).contains(1L);
 
         stopVm();
         call(
@@ -78,34 +78,34 @@ class ResizeAndDiskReuseTest {
                 "{\"memoryMiB\": 160, \"disks\": [{\"name\": \"data\", \"sizeMiB\": 96}]}");
         call("POST", VM_PATH + "/start", "");
         mirroredVm.awaitMirrored();
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         assertThat(diskSizes()).containsExactly("96", "96");
         var failedServer = cluster.serverOf(VM);
-        mirroredVm.assertFailsOver(() -> cluster.lab().kill(failedServer));
+        mirroredVm.assertFailsOver(() -> cluster.lab().cutPower(failedServer));
         cluster.lab().start(failedServer);
         mirroredVm.awaitMirrored();
 
-        var spec = spec();
-        var lines = guest.lineCount();
+        var spec = specToRecreateVm();
+        var linesBeforeDeletion = guest.diskLineCount();
         cluster.deleteVm(VM);
         var hint = OLD_DISKS_HINT.matcher(createVm("", spec).path("warnings").toString());
         assertThat(hint.find()).isTrue();
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isZero();
+        assertThat(guest.diskLineCount()).isZero();
 
         // The warning explains how to reuse the old disks. That advice must still work after the
         // new VM has started with an empty disk.
         cluster.deleteVm(VM);
         createVm("?disks=" + hint.group(1), spec);
         mirroredVm.awaitMirrored();
-        assertThat(guest.lineCount()).isEqualTo(lines);
+        assertThat(guest.diskLineCount()).isEqualTo(linesBeforeDeletion);
 
         var latestEpoch = cluster.epoch(VM);
         cluster.deleteVm(VM);
         createVm("?of=%s&disks=e%d".formatted(VM, latestEpoch), spec.put("name", "renamed"));
         cluster.awaitRunning("renamed");
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isEqualTo(lines);
+        assertThat(guest.diskLineCount()).isEqualTo(linesBeforeDeletion);
     }
 
     private JsonNode createVm(String query, ObjectNode spec) {

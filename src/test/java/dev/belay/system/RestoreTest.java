@@ -51,17 +51,17 @@ class RestoreTest {
     }
 
     @Test
-    void restoredVmOutlivesBackupAndUnmountedTargetIsRejected(@TempDir Path target)
+    void restoredVmKeepsWorkingAfterBackupStorageIsUnmounted(@TempDir Path target)
             throws IOException {
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);
-        assertThat(guest.append("kept")).contains(1L);
+        assertThat(guest.appendLineToDisk("kept")).contains(1L);
         runOnServers("mount --bind %1$s %1$s".formatted(target));
         try {
             runVmCommand("stop web --wait");
             var backup = backUp(target, "");
             runVmCommand("start web --wait");
             cluster.awaitReachable(guest);
-            assertThat(guest.append("undone")).contains(2L);
+            assertThat(guest.appendLineToDisk("undone")).contains(2L);
 
             assertOversizedBackupIsRejected(backup);
             assertUnreadableLegacyBackupIsRejected(backup);
@@ -82,11 +82,11 @@ class RestoreTest {
 
         var originalServer = cluster.serverOf("web");
         long epoch = cluster.epoch("web");
-        LAB.lab().kill(originalServer);
+        LAB.lab().cutPower(originalServer);
         cluster.awaitNewerEpoch("web", epoch, guest);
         LAB.lab().start(originalServer);
         awaitProtected();
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         runVmCommand("move web --wait " + originalServer);
         runVmCommand("stop web --wait");
         runVmCommand("change web --memory 160M");

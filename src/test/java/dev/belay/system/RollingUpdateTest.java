@@ -24,9 +24,9 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("update")
 class RollingUpdateTest {
-    private static final Path RELEASED_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
+    private static final Path OLD_BUILD_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
     private static final Path LAUNCHER = Path.of("resources/either.sh").toAbsolutePath();
-    private static final Path CURRENT_LIB =
+    private static final Path NEW_BUILD_LIB =
             Path.of("../../target/lib").toAbsolutePath().normalize();
     private static final String WITNESS = "witness";
 
@@ -39,8 +39,8 @@ class RollingUpdateTest {
                                             List.of(
                                                     "bash",
                                                     LAUNCHER.toString(),
-                                                    RELEASED_LIB.toString(),
-                                                    CURRENT_LIB.toString()))
+                                                    OLD_BUILD_LIB.toString(),
+                                                    NEW_BUILD_LIB.toString()))
                                     .withEnvironment(
                                             Map.of(
                                                     "JAVA_HOME",
@@ -55,19 +55,19 @@ class RollingUpdateTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     @Test
-    void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backups) throws IOException {
+    void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backupDirectory) throws IOException {
         cluster.finishUpdate(); // Advances to the newest cluster version that the last release
         // supports.
-        var guest = cluster.createVmWithOneLine("web");
+        var guest = cluster.createVmWithDiskData("web");
         var firstServer = cluster.serverOf("web");
         var secondServer = cluster.otherServer(firstServer);
 
         updateNode(WITNESS);
         updateNode(firstServer);
-        assertThat(guest.lineCount()).as("the VM kept running").isEqualTo(1);
-        assertThat(releases())
+        assertThat(guest.diskLineCount()).as("the VM kept running").isEqualTo(1);
+        assertThat(releasesByNode())
                 .containsEntry(secondServer, "0.3.0-SNAPSHOT [2,3]")
-                .containsEntry(WITNESS, currentRelease());
+                .containsEntry(WITNESS, witnessRelease());
         var refusal = call(firstServer, "POST", "/api/v1/cluster/version/finish");
         assertThat(refusal.status()).isEqualTo(409);
         assertThat(refusal.errorText()).contains("requires Belay", secondServer + " has");
@@ -85,7 +85,7 @@ class RollingUpdateTest {
                 .ignoreExceptions()
                 .until(() -> cluster.vm("late").path("protection").asText().equals("PROTECTED"));
 
-        backUpThroughBothBuilds(backups);
+        backUpThroughBothBuilds(backupDirectory);
 
         // Fail over from the new build to the old build, and back.
         failOver("web", guest);
@@ -116,7 +116,7 @@ class RollingUpdateTest {
         cluster.awaitRunning("web");
         cluster.assertSingleQemu("web");
         // The guest becomes reachable shortly after the migration.
-        await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.lineCount() == 1);
+        await().atMost(ClusterDriver.TIMEOUT).until(() -> guest.diskLineCount() == 1);
 
         assertOldBuildRefusesToStart(secondServer);
     }
@@ -125,8 +125,8 @@ class RollingUpdateTest {
      * Requests a backup through each build. The second request must prune the first backup, but not
      * an unrelated backup.
      */
-    private void backUpThroughBothBuilds(Path backups) throws IOException {
-        var unrelatedBackup = Files.createDirectory(backups.resolve("late-20200101-000000"));
+    private void backUpThroughBothBuilds(Path backupDirectory) throws IOException {
+        var unrelatedBackup = Files.createDirectory(backupDirectory.resolve("late-20200101-000000"));
         Files.writeString(unrelatedBackup.resolve("vm.json"), "{}");
 
         for (var server : LAB.lab().servers()) {
@@ -136,31 +136,31 @@ class RollingUpdateTest {
                     "backup",
                     "late",
                     "--keep=1",
-                    "--to=" + backups,
-                    "--api=" + LAB.lab().api(server));
+                    "--to=" + backupDirectory,
+                    "--api=" + LAB.lab().apiUri(server));
         }
 
         assertThat(unrelatedBackup).isNotEmptyDirectory();
-        assertThat(backups.toFile().list()).hasSize(2);
+        assertThat(backupDirectory.toFile().list()).hasSize(2);
     }
 
     private static void updateNode(String node) throws IOException {
         Files.writeString(updateMarker(node), "");
-        LAB.lab().crash(node);
+        LAB.lab().crashNodeProcess(node);
         LAB.lab().awaitReady(node, ClusterDriver.TIMEOUT);
     }
 
     private static Path updateMarker(String node) {
-        return LAB.lab().config(node).resolveSibling("updated");
+        return LAB.lab().configFile(node).resolveSibling("updated");
     }
 
     private void failOver(String vm, GuestClient guest) {
         var server = cluster.serverOf(vm);
         long epoch = cluster.epoch(vm);
-        LAB.lab().kill(server);
+        LAB.lab().cutPower(server);
         cluster.awaitNewerEpoch(vm, epoch, guest);
         assertThat(cluster.serverOf(vm)).isEqualTo(cluster.otherServer(server));
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         cluster.assertSingleQemu(vm);
         LAB.lab().start(server);
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
@@ -169,7 +169,7 @@ class RollingUpdateTest {
     /** The expected message has the last release's wording, because the old build logs it. */
     private static void assertOldBuildRefusesToStart(String node) throws IOException {
         Files.delete(updateMarker(node));
-        LAB.lab().crash(node);
+        LAB.lab().crashNodeProcess(node);
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(LAB.lab().lastLogLines(node, 20))
@@ -179,14 +179,14 @@ class RollingUpdateTest {
     }
 
     private static RawApi.Response call(String node, String method, String path) {
-        return RawApi.call(LAB.lab().api(node), method, path, "");
+        return RawApi.call(LAB.lab().apiUri(node), method, path, "");
     }
 
     private static JsonNode versions(String node) {
         return call(node, "GET", "/api/v1/cluster/version").body();
     }
 
-    private static String currentRelease() {
+    private static String witnessRelease() {
         return versions(WITNESS)
                 .path("nodes")
                 .valueStream()
@@ -196,7 +196,7 @@ class RollingUpdateTest {
                 .orElseThrow();
     }
 
-    private static Map<String, String> releases() {
+    private static Map<String, String> releasesByNode() {
         return versions(WITNESS)
                 .path("nodes")
                 .valueStream()

@@ -34,7 +34,7 @@ class SafetyRulesTest {
 
     private static final Pattern NUMBER = Pattern.compile("\\d+");
 
-    private static Set<Integer> rules() throws IOException {
+    private static Set<Integer> documentedRules() throws IOException {
         return RULE.matcher(Files.readString(ROOT.resolve("docs/developer/safety.md")))
                 .results()
                 .map(rule -> Integer.valueOf(rule.group(1)))
@@ -77,24 +77,24 @@ class SafetyRulesTest {
 
     @Test
     void allCitedRulesExist() throws IOException {
-        var rules = rules();
-        int citations = 0;
+        var rules = documentedRules();
+        int citationCount = 0;
         for (var source : sources()) {
             var citedRules = citedRules(Files.readString(source));
-            citations += citedRules.size();
+            citationCount += citedRules.size();
             assertThat(rules)
                     .as("existing rules, which must include those cited by %s", source)
                     .containsAll(citedRules);
         }
-        assertThat(citations).isPositive();
+        assertThat(citationCount).isPositive();
     }
 
     @Test
     void allRulesUsedByModelCheckerExist() throws IOException {
-        assertThat(rules())
+        assertThat(documentedRules())
                 .containsAll(
                         Arrays.stream(Rule.values())
-                                .flatMap(rule -> numbers(rule.ruleNumbers()))
+                                .flatMap(rule -> numbers(rule.safetyDocSections()))
                                 .toList());
     }
 
@@ -105,6 +105,6 @@ class SafetyRulesTest {
                         .formatted(1, 14, 99, 2);
 
         assertThat(citedRules(comment)).containsExactly(1, 14, 99, 2);
-        assertThat(rules()).contains(1, 14, 2).doesNotContain(99);
+        assertThat(documentedRules()).contains(1, 14, 2).doesNotContain(99);
     }
 }

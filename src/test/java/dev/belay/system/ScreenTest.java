@@ -46,7 +46,7 @@ class ScreenTest {
     }
 
     @Test
-    void keyPressChangesScreenViaAnyNodeAndAfterFailover(@TempDir Path directory) throws Exception {
+    void typingWorksThroughEveryNodeAndAfterFailover(@TempDir Path directory) throws Exception {
         var response =
                 RawApi.call(
                         LAB.lab(),
@@ -63,15 +63,15 @@ class ScreenTest {
                 .ignoreExceptions()
                 .until(() -> cluster.vm(VM).path("protection").asText().equals("PROTECTED"));
 
-        for (var api : LAB.lab().apis()) {
-            assertTypingChangesScreen(api);
+        for (var apiUri : LAB.lab().apiUris()) {
+            assertTypingChangesScreen(apiUri);
         }
         var originalServer = cluster.serverOf(VM);
-        LAB.lab().kill(originalServer);
+        LAB.lab().cutPower(originalServer);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(originalServer)));
-        assertTypingChangesScreen(LAB.lab().apis().getFirst());
+        assertTypingChangesScreen(LAB.lab().apiUris().getFirst());
     }
 
     /** Writes the image of a guest that only echoes typed keys to its screen. */
@@ -95,26 +95,26 @@ class ScreenTest {
         return Files.write(directory.resolve("echo.img"), image);
     }
 
-    private static void assertTypingChangesScreen(URI api) throws Exception {
+    private static void assertTypingChangesScreen(URI apiUri) throws Exception {
         // Retry, because the screen is briefly unavailable after a failover.
         var initialScreen =
                 await().atMost(ClusterDriver.TIMEOUT)
                         .ignoreExceptions()
-                        .until(() -> screenshot(api), screenshot -> screenshot.width() > 0);
-        try (var viewer = new MinimalVncClient(api.resolve("/api/v1/vms/" + VM + "/screen"))) {
+                        .until(() -> takeScreenshot(apiUri), screenshot -> screenshot.width() > 0);
+        try (var viewer = new MinimalVncClient(apiUri.resolve("/api/v1/vms/" + VM + "/screen"))) {
             assertThat(viewer.screenWidth()).isEqualTo(initialScreen.width());
             await().atMost(ClusterDriver.TIMEOUT)
                     .until(() -> {
-                        viewer.press('m');
-                        return screenshot(api).litPixels() > initialScreen.litPixels() + 50;
+                        viewer.pressKey('m');
+                        return takeScreenshot(apiUri).litPixels() > initialScreen.litPixels() + 50;
                     });
         }
     }
 
-    private static Screenshot screenshot(URI api) throws IOException, InterruptedException {
+    private static Screenshot takeScreenshot(URI apiUri) throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             var request =
-                    HttpRequest.newBuilder(api.resolve("/api/v1/vms/" + VM + "/screenshot"))
+                    HttpRequest.newBuilder(apiUri.resolve("/api/v1/vms/" + VM + "/screenshot"))
                             .build();
             var response = client.send(request, BodyHandlers.ofByteArray());
             if (response.statusCode() != 200) {

@@ -26,7 +26,7 @@ final class Script {
      * Installs {@code script} as a fake {@code program}. The caller must put {@code directory}
      * first on the PATH.
      */
-    static void installFake(Path directory, String program, String script) throws IOException {
+    static void installFakeProgram(Path directory, String program, String script) throws IOException {
         // A separate process writes the file. Otherwise, a process that this JVM starts
         // concurrently could inherit the open file and cause "Text file busy".
         var writer =
@@ -43,7 +43,7 @@ final class Script {
         assertThat(writer.onExit().join().exitValue()).isZero();
     }
 
-    static ProcessBuilder builder(String... command) {
+    static ProcessBuilder processBuilder(String... command) {
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
         // Skip the build: the jars exist, and Maven is using them.
         builder.environment().put("BELAY_BUILT", "yes");
@@ -56,7 +56,7 @@ final class Script {
      * @return the combined standard output and standard error
      */
     static String run(String... command) throws IOException {
-        var process = builder(command).start();
+        var process = processBuilder(command).start();
         List<String> lines = new ArrayList<>();
         try (var reader = process.inputReader()) {
             for (var line = reader.readLine(); line != null; line = reader.readLine()) {

@@ -25,7 +25,7 @@ class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void refusesNewFeaturesUntilUpdateIsFinished() {
-        awaitThat(() -> {
+        assertEventually(() -> {
             var response = RawApi.call(LAB.lab(), "POST", "/api/v1/vms/web/move?to=alpha", "");
             assertThat(response.status()).isEqualTo(409);
             assertThat(response.errorText()).contains("belay update --finish");
@@ -38,7 +38,7 @@ class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
      */
     @Test
     void keepsDisksOfDeletedVm() {
-        awaitThat(() ->
+        assertEventually(() ->
                 assertThat(describeDiskFiles("kept", get("/api/v1/disks")))
                         .hasSize(2)
                         .isEqualTo(describeDiskFiles("kept", RECORDING.json("files.json"))));

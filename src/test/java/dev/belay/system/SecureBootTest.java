@@ -25,7 +25,7 @@ class SecureBootTest {
      * Defines the shell function {@code note}, which writes the test variable. The first four bytes
      * mark the variable as non-volatile.
      */
-    private static final String DEFINE_WRITE_FUNCTION =
+    private static final String DEFINE_NOTE_FUNCTION =
             "note() { chattr -i %1$s 2>/dev/null; printf '\\7\\0\\0\\0%%s' $1 >%1$s; }; "
                     .formatted(TEST_VARIABLE);
 
@@ -35,7 +35,7 @@ class SecureBootTest {
 
     @Test
     void uefiVariablesSurviveMigrationFailoverAndBackup(@TempDir Path directory) throws Exception {
-        var vm = DebianServer.create(LAB.lab(), VM, "uefi-secure");
+        var vm = DebianTestVm.create(LAB.lab(), VM, "uefi-secure");
         assertSecureBootEnabled(vm);
         assertThat(vm.postAction("/protect?level=system").errorText())
                 .contains("not support Secure Boot");
@@ -45,25 +45,25 @@ class SecureBootTest {
         var target = cluster.otherServer(source);
 
         vm.run(
-                DEFINE_WRITE_FUNCTION
+                DEFINE_NOTE_FUNCTION
                         + "(n=0; until [ -e /run/enough ]; do note $((n += 1)); sleep 0.2; done; touch /run/over) >/dev/null 2>&1 &");
         assertThat(vm.postAction("/move?to=" + target).status()).isEqualTo(202);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        Files.readString(LAB.lab().log(source)).contains("wrote a UEFI variable"));
+                        Files.readString(LAB.lab().logFile(source)).contains("wrote a UEFI variable"));
         assertThat(cluster.serverOf(VM)).isEqualTo(source);
         vm.awaitProtected();
 
         // The guest keeps writing variables while the server with its disk mirror fails and
         // rejoins.
         var bootId = vm.guest().bootId();
-        LAB.lab().kill(target);
+        LAB.lab().cutPower(target);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.vm(VM).path("protection").asText().equals("DEGRADED"));
         LAB.lab().start(target);
         vm.awaitProtected();
         vm.run(
-                DEFINE_WRITE_FUNCTION
+                DEFINE_NOTE_FUNCTION
                         + "touch /run/enough; until [ -e /run/over ]; do sleep 0.2; done; note before-the-move");
 
         assertThat(vm.postAction("/move?to=" + target).status()).isEqualTo(202);
@@ -72,14 +72,14 @@ class SecureBootTest {
         assertThat(readVariable(vm)).isEqualTo("before-the-move");
         assertThat(vm.guest().bootId()).isEqualTo(bootId);
 
-        vm.run(DEFINE_WRITE_FUNCTION + "note before-the-backup");
+        vm.run(DEFINE_NOTE_FUNCTION + "note before-the-backup");
         var backup = vm.backUp(directory);
         assertThat(backup.path("remark").asText()).doesNotContain("not frozen");
-        vm.run(DEFINE_WRITE_FUNCTION + "note before-the-power-cut");
-        LAB.lab().kill(target);
+        vm.run(DEFINE_NOTE_FUNCTION + "note before-the-power-cut");
+        LAB.lab().cutPower(target);
 
         var restoredVm =
-                DebianServer.restore(
+                DebianTestVm.restore(
                         LAB.lab(), "restored", Path.of(backup.path("folder").asText()));
         assertThat(readVariable(restoredVm)).isEqualTo("before-the-backup");
         assertSecureBootEnabled(restoredVm);
@@ -88,11 +88,11 @@ class SecureBootTest {
         assertSecureBootEnabled(vm);
     }
 
-    private static String readVariable(DebianServer vm) throws Exception {
+    private static String readVariable(DebianTestVm vm) throws Exception {
         return vm.run("cat %s | tail -c +5".formatted(TEST_VARIABLE));
     }
 
-    private static void assertSecureBootEnabled(DebianServer vm) throws Exception {
+    private static void assertSecureBootEnabled(DebianTestVm vm) throws Exception {
         assertThat(vm.run("dmesg | grep secureboot:")).contains("Secure boot enabled");
         assertThat(
                         vm.run(

@@ -39,7 +39,7 @@ class ServerDrillTest {
      * Returns the API of the witness, a node that runs no VMs and stays connected during the drill.
      */
     private URI witnessApi() {
-        return cluster.lab().api(cluster.lab().nodes().getLast());
+        return cluster.lab().apiUri(cluster.lab().nodes().getLast());
     }
 
     private GuestClient createOnAlpha(String name, String level, TestVm.Disk disk) {
@@ -62,16 +62,16 @@ class ServerDrillTest {
     }
 
     @Test
-    void vmsOfAllProtectionLevelsRecoverAsPredicted() {
+    void vmsOfAllProtectionLevelsRecoverAsForecast() {
         cluster.postServerAction("bravo", "/maintenance");
         var webGuest = createOnAlpha("web", "RESTART", TestVm.Disk.SHARED);
         var shopGuest = createOnAlpha("shop", "COMPONENT", TestVm.Disk.MIRRORED);
         var lockstepGuest = createOnAlpha("twin", "SYSTEM", TestVm.Disk.MIRRORED);
         cluster.postServerAction("bravo", "/activate");
         var expectedOutcomes = Map.of("web", "BOOTS", "shop", "BOOTS", "twin", "TAKEN_OVER");
-        expectedOutcomes.forEach((vm, outcome) -> cluster.awaitForecast("alpha", vm, outcome));
-        assertThat(webGuest.append("kept")).contains(1L);
-        assertThat(shopGuest.append("kept")).contains(1L);
+        expectedOutcomes.forEach((vm, outcome) -> cluster.awaitFailoverForecast("alpha", vm, outcome));
+        assertThat(webGuest.appendLineToDisk("kept")).contains(1L);
+        assertThat(shopGuest.appendLineToDisk("kept")).contains(1L);
 
         try (var client = LockstepVmDriver.connectClient(lockstepGuest.address())) {
             var startResponse = RawApi.call(witnessApi(), "POST", DRILL_PATH, "");
@@ -88,12 +88,12 @@ class ServerDrillTest {
                         .isEqualTo(expectedOutcomes.get(vm.path("vm").asText()));
                 assertThat(vm.at("/measured/server").asText()).isEqualTo("bravo");
             }
-            assertThat(client.awaitSettledStats()).matches(SteadyClient.Stats::isErrorFree);
+            assertThat(client.awaitMoreReplies()).matches(SteadyClient.Stats::isErrorFree);
         }
         cluster.awaitReachable(webGuest);
         cluster.awaitReachable(shopGuest);
-        assertThat(webGuest.lineCount()).as("acknowledged lines").isEqualTo(1);
-        assertThat(shopGuest.lineCount()).as("acknowledged lines").isEqualTo(1);
+        assertThat(webGuest.diskLineCount()).as("acknowledged lines").isEqualTo(1);
+        assertThat(shopGuest.diskLineCount()).as("acknowledged lines").isEqualTo(1);
         cluster.awaitSingleQemu("web");
         cluster.awaitSingleQemu("shop");
         cluster.lab().awaitLockstep("twin", ClusterDriver.TIMEOUT);
@@ -102,9 +102,9 @@ class ServerDrillTest {
     @Test
     void scheduledDrillStartsAutomatically() {
         var scheduledTime = Instant.now().plusSeconds(70).truncatedTo(ChronoUnit.MINUTES);
-        var plan = "{\"at\": \"%s\"}".formatted(scheduledTime.atZone(ZoneOffset.UTC).toLocalTime());
+        var scheduleJson = "{\"at\": \"%s\"}".formatted(scheduledTime.atZone(ZoneOffset.UTC).toLocalTime());
         try {
-            assertThat(RawApi.call(witnessApi(), "POST", "/api/v1/drills", plan).status())
+            assertThat(RawApi.call(witnessApi(), "POST", "/api/v1/drills", scheduleJson).status())
                     .isEqualTo(200);
 
             var finishedDrills =
@@ -154,7 +154,7 @@ class ServerDrillTest {
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> !cluster.node("alpha").path("reachable").asBoolean());
-        cluster.lab().crash("alpha");
+        cluster.lab().crashNodeProcess("alpha");
 
         assertThat(awaitDrillResult().path("stage").asText()).isEqualTo("BACK");
         cluster.lab().awaitReady("alpha", ClusterDriver.TIMEOUT);

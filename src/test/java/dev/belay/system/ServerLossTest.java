@@ -24,12 +24,12 @@ class ServerLossTest {
         var originalServer = cluster.serverOf("web");
         var epoch = cluster.epoch("web");
         for (int line = 1; line <= 20; line++) {
-            assertThat(guest.append("line " + line)).contains((long) line);
+            assertThat(guest.appendLineToDisk("line " + line)).contains((long) line);
         }
 
-        var forecast = cluster.awaitForecast(originalServer, "web", "BOOTS");
+        var forecast = cluster.awaitFailoverForecast(originalServer, "web", "BOOTS");
 
-        cluster.lab().kill(originalServer);
+        cluster.lab().cutPower(originalServer);
         cluster.awaitNewerEpoch("web", epoch, guest);
 
         assertThat(cluster.serverOf("web"))
@@ -37,7 +37,7 @@ class ServerLossTest {
                 .as("matches the forecast")
                 .isEqualTo(forecast.path("server").asText());
         cluster.assertSingleQemu("web");
-        assertThat(guest.lineCount()).as("lines on the guest's disk").isEqualTo(20);
+        assertThat(guest.diskLineCount()).as("lines on the guest's disk").isEqualTo(20);
         var report = cluster.lastFailoverReport("web");
         assertThat(report.path("from").asText()).isEqualTo(originalServer);
         assertThat(report.path("to").asText()).isEqualTo(cluster.otherServer(originalServer));
@@ -75,7 +75,7 @@ class ServerLossTest {
 
     @Test
     void fencesServerThatRefusesConnectionsAfterAllProcessesExit() {
-        var guest = cluster.createVmWithOneLine("db");
+        var guest = cluster.createVmWithDiskData("db");
         var originalServer = cluster.serverOf("db");
         var epoch = cluster.epoch("db");
 
@@ -104,7 +104,7 @@ class ServerLossTest {
         var guest = cluster.createVm("pausable", TestVm.Disk.EPHEMERAL);
         var originalServer = cluster.serverOf("pausable");
         var epoch = cluster.epoch("pausable");
-        try (var history =
+        try (var historyChecker =
                 VmHistoryChecker.start(cluster.lab(), "pausable", guest, TestVm.Disk.EPHEMERAL)) {
             cluster.lab().pause(originalServer);
             cluster.awaitNewerEpoch("pausable", epoch, guest);
@@ -118,7 +118,7 @@ class ServerLossTest {
                                     .containsExactly(cluster.otherServer(originalServer)));
             cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
             assertThat(guest.bootId()).isEqualTo(bootId);
-            history.check();
+            historyChecker.check();
         }
         cluster.deleteVm("pausable");
     }

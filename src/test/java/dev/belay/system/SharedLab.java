@@ -26,20 +26,20 @@ public final class SharedLab implements ClassOrderer, BeforeAllCallback {
         context.getClassDescriptors()
                 .sort(
                         Comparator.comparing((ClassDescriptor descriptor) ->
-                                        !isUsedBy(descriptor.getTestClass()))
+                                        !usesSharedLab(descriptor.getTestClass()))
                                 .thenComparing(ClassDescriptor::getDisplayName));
     }
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        if (!isUsedBy(context.getRequiredTestClass())) {
-            removeIdleLab(context).ifPresent(Lab::down);
+        if (!usesSharedLab(context.getRequiredTestClass())) {
+            takeIdleLab(context).ifPresent(Lab::down);
         }
     }
 
     /** Returns the lab that the previous class released, or starts a new lab. */
     static Lab acquire(ExtensionContext context, Supplier<Lab> labFactory) {
-        return removeIdleLab(context).orElseGet(labFactory);
+        return takeIdleLab(context).orElseGet(labFactory);
     }
 
     /** Keeps the lab for the next class. If no class follows, JUnit closes the lab. */
@@ -47,12 +47,12 @@ public final class SharedLab implements ClassOrderer, BeforeAllCallback {
         context.getRoot().getStore(NAMESPACE).put(Lab.class, lab);
     }
 
-    private static Optional<Lab> removeIdleLab(ExtensionContext context) {
+    private static Optional<Lab> takeIdleLab(ExtensionContext context) {
         return Optional.ofNullable(
                 context.getRoot().getStore(NAMESPACE).remove(Lab.class, Lab.class));
     }
 
-    private static boolean isUsedBy(Class<?> testClass) {
+    private static boolean usesSharedLab(Class<?> testClass) {
         return AnnotationSupport.findAnnotatedFieldValues(
                         testClass, RegisterExtension.class, LabExtension.class)
                 .stream()

@@ -33,9 +33,9 @@ class SlowEvacuationTest {
         await().atMost(Duration.ofMinutes(5))
                 .failFast(shutdown::isDone)
                 .until(() ->
-                        Files.readString(lab.log(server))
+                        Files.readString(lab.logFile(server))
                                 .contains("while web migrates. This step"));
-        lab.heal(server);
+        lab.healNetwork(server);
         shutdown.join();
 
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(server));

@@ -11,31 +11,31 @@ import java.io.IOException;
 final class SmallJournalDisk implements AutoCloseable {
     private static final int SIZE_MIB = 48;
 
-    private final LabNodeDirectory journal;
+    private final LabNodeDirectory journalDirectory;
 
-    private SmallJournalDisk(LabNodeDirectory journal) {
-        this.journal = journal;
+    private SmallJournalDisk(LabNodeDirectory journalDirectory) {
+        this.journalDirectory = journalDirectory;
     }
 
     /** Moves the journal to a new tmpfs, and restarts the node process. */
     static SmallJournalDisk mount(Lab lab, String node) throws IOException, InterruptedException {
-        var journal = new LabNodeDirectory(lab, node, lab.dataDirectory(node).resolve("journal"));
-        journal.runWithNodeStopped(
+        var journalDirectory = new LabNodeDirectory(lab, node, lab.dataDirectory(node).resolve("journal"));
+        journalDirectory.runWithNodeStopped(
                 """
                 mv $0 $0.moved && mkdir $0
                 mount -t tmpfs -o size=%dm belay-test $0
                 cp -a $0.moved/. $0 && rm -r $0.moved
                 """
                         .formatted(SIZE_MIB));
-        return new SmallJournalDisk(journal);
+        return new SmallJournalDisk(journalDirectory);
     }
 
     void fill() throws IOException, InterruptedException {
-        journal.run("dd if=/dev/zero of=$0/ballast bs=4k 2>/dev/null || stat $0/ballast");
+        journalDirectory.run("dd if=/dev/zero of=$0/ballast bs=4k 2>/dev/null || stat $0/ballast");
     }
 
     void freeUpSpace() throws IOException, InterruptedException {
-        journal.run("rm -f $0/ballast");
+        journalDirectory.run("rm -f $0/ballast");
     }
 
     /** Moves the journal back to the node's regular disk. */
@@ -43,7 +43,7 @@ final class SmallJournalDisk implements AutoCloseable {
     public void close() throws IOException, InterruptedException {
         // Unmount lazily, because the killed process may still have files open, although it no
         // longer writes.
-        journal.runWithNodeStopped(
+        journalDirectory.runWithNodeStopped(
                 """
                 rm -f $0/ballast
                 cp -a $0 $0.moved && umount --lazy $0

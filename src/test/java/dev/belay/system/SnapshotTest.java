@@ -50,20 +50,20 @@ class SnapshotTest {
     @ParameterizedTest
     @ValueSource(strings = {"restart", "component", "system"})
     void growsDiskAndRevertsToSnapshot(String level) throws IOException {
-        var guest = createWithShell(level);
+        var guest = createVmWithShell(level);
         runBelay("vm protect %s --level %s --wait", level, level);
         awaitProtected(level);
-        assertThat(guest.append("kept")).contains(1L);
+        assertThat(guest.appendLineToDisk("kept")).contains(1L);
         runBelay("vm snapshot %s one --wait", level);
-        assertThat(guest.append("discarded")).contains(2L);
+        assertThat(guest.appendLineToDisk("discarded")).contains(2L);
         runBelay("vm snapshot %s two --wait", level);
 
         var bootId = guest.bootId();
         runBelay("vm change %s --disk data=200M", level);
-        assertThat(guest.append("during resize")).contains(3L);
+        assertThat(guest.appendLineToDisk("during resize")).contains(3L);
         awaitProtected(level);
         assertThat(guest.bootId()).isEqualTo(bootId);
-        assertThat(guest.append("grown")).contains(4L);
+        assertThat(guest.appendLineToDisk("grown")).contains(4L);
         assertThat(guest.request(SHELL_PORT, "cat /sys/block/vda/size"))
                 .contains(String.valueOf(200 * MIB / 512));
         assertThat(
@@ -82,7 +82,7 @@ class SnapshotTest {
         runBelay("vm snapshots %s --remove one", level);
         runBelay("vm revert %s two --yes --wait", level);
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isEqualTo(2);
+        assertThat(guest.diskLineCount()).isEqualTo(2);
         // Wait for protection only after the boot. While an emulated guest boots, its lockstep
         // replica on the other server may crash and be replaced.
         awaitProtected(level);
@@ -94,26 +94,26 @@ class SnapshotTest {
         assertThat(runBelay("vm snapshots %s", level)).contains("no snapshots");
         runBelay("vm migrate %s %s --wait", level, cluster.otherServer(cluster.serverOf(level)));
         awaitProtected(level);
-        assertThat(guest.append("after")).contains(3L);
+        assertThat(guest.appendLineToDisk("after")).contains(3L);
     }
 
     @Test
     void revertCompletesAfterPowerCut() {
         var guest = cluster.createVm("cut", TestVm.Disk.MIRRORED);
         awaitProtected("cut");
-        guest.append("kept");
+        guest.appendLineToDisk("kept");
         runBelay("vm snapshot cut one --wait");
-        guest.append("discarded");
+        guest.appendLineToDisk("discarded");
         var server = cluster.serverOf("cut");
 
-        lab.kill(server);
+        lab.cutPower(server);
         runBelay("vm revert cut one --yes");
 
         cluster.awaitRunning("cut");
         lab.start(server);
         awaitProtected("cut");
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         assertThat(runBelay("vm verify cut --no-repair")).doesNotContain("differ");
     }
 
@@ -121,43 +121,43 @@ class SnapshotTest {
     void incrementalBackupContainsOnlyChangesAndCanBeRestored(@TempDir Path directory)
             throws IOException {
         var random = new Random(1);
-        var bytes = new byte[64 * (int) MIB];
-        random.nextBytes(bytes);
-        var image = Files.write(directory.resolve("full.raw"), bytes);
-        var target = Files.createDirectory(directory.resolve("backups"));
+        var diskContent = new byte[64 * (int) MIB];
+        random.nextBytes(diskContent);
+        var image = Files.write(directory.resolve("full.raw"), diskContent);
+        var backupRoot = Files.createDirectory(directory.resolve("backups"));
         runBelay("vm create data --memory 64M --image %s --wait", image);
         awaitProtected("data");
         runBelay("vm stop data --kill --wait");
-        var fullBackup = backUp(target);
+        var fullBackup = backUpDataVm(backupRoot);
 
-        for (int k = 0; k < bytes.length / 4096 / 100; k++) {
+        for (int i = 0; i < diskContent.length / 4096 / 100; i++) {
             var block = new byte[4096];
             random.nextBytes(block);
             System.arraycopy(
                     block,
                     0,
-                    bytes,
-                    4096 * (1 + random.nextInt(bytes.length / 4096 - 1)),
+                    diskContent,
+                    4096 * (1 + random.nextInt(diskContent.length / 4096 - 1)),
                     block.length);
         }
         for (var server : lab.servers()) {
-            Files.write(lab.disksDirectory(server).resolve("legs/data/root.raw"), bytes);
+            Files.write(lab.disksDirectory(server).resolve("legs/data/root.raw"), diskContent);
         }
-        var incrementalBackup = backUp(target);
+        var incrementalBackup = backUpDataVm(backupRoot);
 
         double ratio =
                 (double) Files.size(incrementalBackup.resolve("root.qcow2"))
                         / Files.size(fullBackup.resolve("root.qcow2"));
         System.out.printf("measured: the increment is %.2f%% of the full backup%n", 100 * ratio);
         assertThat(ratio).isLessThan(0.02);
-        assertThat(runBelay("vm backup verify %s", target)).doesNotContain("damaged");
+        assertThat(runBelay("vm backup verify %s", backupRoot)).doesNotContain("damaged");
         runBelay("vm restore %s --as copy --wait", incrementalBackup);
         assertThat(lab.disksDirectory(cluster.serverOf("copy")).resolve("legs/copy/root.raw"))
-                .hasBinaryContent(bytes);
+                .hasBinaryContent(diskContent);
         runBelay("vm clone data twin");
         runBelay("vm start twin --wait");
         assertThat(lab.disksDirectory(cluster.serverOf("twin")).resolve("legs/twin/root.raw"))
-                .hasBinaryContent(bytes);
+                .hasBinaryContent(diskContent);
 
         runBelay("vm clone data older --from %s", fullBackup.getFileName());
         runBelay("vm start older --wait");
@@ -175,21 +175,21 @@ class SnapshotTest {
                 .contains(
                         "depends on the backup " + fullBackup.getFileName(), "Nothing was changed");
         Files.move(movedBackup, fullBackup);
-        var thirdBackup = backUp(target);
+        var thirdBackup = backUpDataVm(backupRoot);
         assertThat(fullBackup).as("parent of the retained incremental backup").exists();
         assertThat(Files.size(thirdBackup.resolve("root.qcow2")))
                 .as("size of the full backup that starts a new chain")
                 .isGreaterThan(60 * MIB);
 
         callApi("PUT", "/backup-pins/test?folder=" + incrementalBackup);
-        backUp(target);
+        backUpDataVm(backupRoot);
         assertThat(
                         callApi("DELETE", "/vms/data/backups/" + incrementalBackup.getFileName())
                                 .toString())
                 .contains("still needs");
         assertThat(fullBackup).as("parent of the pinned incremental backup").exists();
         callApi("DELETE", "/backup-pins/test");
-        backUp(target);
+        backUpDataVm(backupRoot);
         assertThat(fullBackup).doesNotExist();
     }
 
@@ -197,16 +197,16 @@ class SnapshotTest {
     void undoesRevertWhileServerWithSnapshotIsDown() throws IOException {
         var guest = cluster.createVm("undo", TestVm.Disk.MIRRORED);
         awaitProtected("undo");
-        guest.append("saved");
+        guest.appendLineToDisk("saved");
         runBelay("vm snapshot undo pre --wait");
-        guest.append("after the snapshot");
+        guest.appendLineToDisk("after the snapshot");
         var snapshotServers = callApi("GET", "/vms/undo/backups").at("/0/servers");
         assertThat(snapshotServers).hasSize(1);
-        stop("undo");
+        stopVm("undo");
         addExtraDisk();
-        start("undo", guest);
+        startVm("undo", guest);
         awaitProtected("undo");
-        stop("undo");
+        stopVm("undo");
 
         assertThatThrownBy(() -> runBelay("vm revert undo pre")).hasMessageContaining("(extra)");
         assertThat(runBelay("vm revert undo pre --yes")).contains("detached: extra");
@@ -217,27 +217,27 @@ class SnapshotTest {
         assertThat(addExtraDisk()).contains("'extra' is a new disk");
 
         var snapshotServer = snapshotServers.path(0).asText();
-        lab.kill(snapshotServer);
+        lab.cutPower(snapshotServer);
         assertThat(runBelay("vm snapshots undo")).contains("pre", "unavailable", snapshotServer);
         assertThat(callApi("POST", "/vms/undo/snapshots?as=pre").toString())
                 .contains("already has");
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> runBelay("vm revert undo --undo").contains("again"));
-        start("undo", guest);
-        assertThat(guest.lineCount()).isEqualTo(2);
+        startVm("undo", guest);
+        assertThat(guest.diskLineCount()).isEqualTo(2);
 
         lab.start(snapshotServer);
         awaitProtected("undo");
         assertThat(callApi("GET", "/vms/undo/backups").at("/0/servers")).isEqualTo(snapshotServers);
         runBelay("vm revert undo pre --yes --wait");
         cluster.awaitReachable(guest);
-        assertThat(guest.lineCount()).isEqualTo(1);
+        assertThat(guest.diskLineCount()).isEqualTo(1);
         awaitProtected("undo");
-        stop("undo");
+        stopVm("undo");
         runBelay("vm revert undo --undo");
-        start("undo", guest);
-        assertThat(guest.lineCount()).isEqualTo(2);
+        startVm("undo", guest);
+        assertThat(guest.diskLineCount()).isEqualTo(2);
         awaitProtected("undo");
         assertThat(Files.mismatch(diskCopy("alpha", "undo"), diskCopy("bravo", "undo")))
                 .isEqualTo(-1);
@@ -255,11 +255,11 @@ class SnapshotTest {
         return response.body().path("warnings").toString();
     }
 
-    private void stop(String vm) {
+    private void stopVm(String vm) {
         runBelay("vm stop %s --kill --wait", vm);
     }
 
-    private void start(String vm, GuestClient guest) {
+    private void startVm(String vm, GuestClient guest) {
         callApi("POST", "/vms/" + vm + "/start");
         cluster.awaitReachable(guest);
     }
@@ -268,7 +268,7 @@ class SnapshotTest {
         return RawApi.call(lab, method, "/api/v1" + path, "").body();
     }
 
-    private GuestClient createWithShell(String name) {
+    private GuestClient createVmWithShell(String name) {
         var guest = cluster.createVm(name, TestVm.Disk.MIRRORED);
         runBelay("vm stop %s --wait", name);
         var spec = (ObjectNode) cluster.vm(name);
@@ -280,9 +280,9 @@ class SnapshotTest {
         return guest;
     }
 
-    private Path backUp(Path target) throws IOException {
+    private Path backUpDataVm(Path backupRoot) throws IOException {
         var json =
-                runBelay("vm backup data --to %s --keep 2 -o json", target)
+                runBelay("vm backup data --to %s --keep 2 -o json", backupRoot)
                         .lines()
                         .filter(line -> line.startsWith("{"))
                         .findFirst()
@@ -295,7 +295,7 @@ class SnapshotTest {
     }
 
     private void awaitProtected(String name) {
-        new DebianServer(lab, name, "").awaitProtected();
+        new DebianTestVm(lab, name, "").awaitProtected();
     }
 
     private String runBelay(String argsFormat, Object... values) {

@@ -89,7 +89,7 @@ class SuitePlanTest {
 
     @Test
     void smokeSetStaysWithinBudget() throws IOException {
-        int seconds = rows("smoke.txt").stream().mapToInt(row -> Integer.parseInt(row[0])).sum();
+        int seconds = readRows("smoke.txt").stream().mapToInt(row -> Integer.parseInt(row[0])).sum();
 
         assertThat(seconds)
                 .as("seconds in src/test/smoke.txt: to add a test, remove another")
@@ -104,12 +104,12 @@ class SuitePlanTest {
                                 .map(TaggedElement::name))
                 .as("every smoke test has a line in src/test/smoke.txt")
                 .containsExactlyInAnyOrderElementsOf(
-                        rows("smoke.txt").stream().map(row -> row[1]).toList());
+                        readRows("smoke.txt").stream().map(row -> row[1]).toList());
     }
 
     @Test
     void listedTestCountMatchesEachSmokeClass() throws IOException {
-        for (var row : rows("smoke.txt")) {
+        for (var row : readRows("smoke.txt")) {
             for (var source : SOURCES.entrySet()) {
                 if (source.getKey().endsWith(row[1] + ".java")
                         && source.getValue().contains("@Tag(\"smoke\")")) {
@@ -130,7 +130,7 @@ class SuitePlanTest {
 
     @Test
     void everyTaggedTestHasExactlyOneTopic() throws IOException {
-        var topics = topics();
+        var topics = listedTopics();
 
         assertThat(TAGGED_TESTS)
                 .allSatisfy(test ->
@@ -143,7 +143,7 @@ class SuitePlanTest {
     @Test
     void everyTopicHasTests() throws IOException {
         assertThat(TAGGED_TESTS.stream().flatMap(test -> test.topics().stream()))
-                .containsAll(topics());
+                .containsAll(listedTopics());
     }
 
     @Test
@@ -159,14 +159,14 @@ class SuitePlanTest {
     }
 
     /** Returns all topics except "unit", which is not a tag but selects the untagged tests. */
-    private static Set<String> topics() throws IOException {
-        return rows("topics.txt").stream()
+    private static Set<String> listedTopics() throws IOException {
+        return readRows("topics.txt").stream()
                 .map(row -> row[0])
                 .filter(topic -> !topic.equals("unit"))
                 .collect(Collectors.toSet());
     }
 
-    private static List<String[]> rows(String file) throws IOException {
+    private static List<String[]> readRows(String file) throws IOException {
         return Files.readAllLines(Path.of(file)).stream()
                 .filter(line -> !line.isBlank() && !line.startsWith("#"))
                 .map(line -> line.split(" +", 3))

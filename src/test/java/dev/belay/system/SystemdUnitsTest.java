@@ -46,7 +46,7 @@ class SystemdUnitsTest {
 
     @Test
     void addsVmRulesToDockerFirewallOnlyOnce(@TempDir Path directory) throws IOException {
-        Script.installFake(
+        Script.installFakeProgram(
                 directory,
                 "iptables",
                 """
@@ -61,9 +61,9 @@ class SystemdUnitsTest {
                 esac
                 """);
         // Simulate a missing DOCKER-USER chain for IPv6.
-        Script.installFake(directory, "ip6tables", "#!/bin/sh\nexit 1\n");
+        Script.installFakeProgram(directory, "ip6tables", "#!/bin/sh\nexit 1\n");
 
-        for (int start = 0; start < 2; start++) {
+        for (int run = 0; run < 2; run++) {
             Script.run(
                     "env",
                     "PATH=" + directory + ":/usr/bin:/bin",

@@ -48,8 +48,8 @@ class TestCommandTest {
         Files.createSymbolicLink(
                 lint.resolve("java-warnings.sh"),
                 Path.of("../../deployment/lint/java-warnings.sh").toRealPath());
-        Script.installFake(tests, "slowest.sh", "#!/bin/sh\n");
-        Script.installFake(
+        Script.installFakeProgram(tests, "slowest.sh", "#!/bin/sh\n");
+        Script.installFakeProgram(
                 Files.createDirectories(root.resolve("deployment/setup")),
                 "maven.sh",
                 """
@@ -71,13 +71,13 @@ class TestCommandTest {
                 """);
     }
 
-    private String runCommand(int expectedStatus, String... args) throws IOException {
+    private String runExpectingExitCode(int expectedExitCode, String... args) throws IOException {
         var command = new ArrayList<>(List.of("bash", "-c", LAUNCHER, "belay", root.toString()));
         command.addAll(List.of(args));
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         try (var reader = process.inputReader()) {
             var output = reader.readAllAsString();
-            assertThat(process.onExit().join().exitValue()).as(output).isEqualTo(expectedStatus);
+            assertThat(process.onExit().join().exitValue()).as(output).isEqualTo(expectedExitCode);
             return output;
         }
     }
@@ -89,7 +89,7 @@ class TestCommandTest {
 
     @Test
     void runsLintAndUnitAndSmokeTestsByDefault() throws IOException {
-        assertThat(runCommand(0))
+        assertThat(runExpectingExitCode(0))
                 .containsSubsequence(
                         "guest browser\n",
                         "linted",
@@ -102,7 +102,7 @@ class TestCommandTest {
 
     @Test
     void runsOnlySmokeTestsWhenRequested() throws IOException {
-        assertThat(runCommand(0, "smoke"))
+        assertThat(runExpectingExitCode(0, "smoke"))
                 .containsSubsequence("guest browser\n", "-Dbelay.tags=smoke\n")
                 .doesNotContain("linted", "static analysis");
     }
@@ -111,14 +111,14 @@ class TestCommandTest {
     void defaultRunFailsWhenSmokeTestsFail() throws IOException {
         injectFailure("smoke");
 
-        assertThat(runCommand(1)).contains("failed after", "target/test-results/smoke");
+        assertThat(runExpectingExitCode(1)).contains("failed after", "target/test-results/smoke");
     }
 
     @Test
     void failsWhenStaticAnalysisFails() throws IOException {
         injectFailure("analysis");
 
-        assertThat(runCommand(1)).contains("static analysis failed").doesNotContain("tags=smoke");
+        assertThat(runExpectingExitCode(1)).contains("static analysis failed").doesNotContain("tags=smoke");
     }
 
     private void injectWarning(String file) throws IOException {
@@ -128,18 +128,18 @@ class TestCommandTest {
     }
 
     @Test
-    void warningInNewFileFailsEveryRunUntilFixed() throws IOException {
+    void warningInNonExemptFileFailsEveryRunUntilFixed() throws IOException {
         injectWarning("actors/New.java");
 
-        assertThat(runCommand(1)).contains("New.java:[7,9]").doesNotContain("tags=smoke");
-        assertThat(runCommand(1, "check")).contains("New.java:[7,9]");
-        assertThat(runCommand(1, "check", "-q", "-pl", "actors")).contains("New.java:[7,9]");
+        assertThat(runExpectingExitCode(1)).contains("New.java:[7,9]").doesNotContain("tags=smoke");
+        assertThat(runExpectingExitCode(1, "check")).contains("New.java:[7,9]");
+        assertThat(runExpectingExitCode(1, "check", "-q", "-pl", "actors")).contains("New.java:[7,9]");
         assertThat(root.resolve("target/test-results/analysis.log"))
                 .content()
                 .contains("-pl actors")
                 .doesNotContain(" -q ");
         Files.writeString(root.resolve("warnings"), "");
-        assertThat(runCommand(0, "check")).contains("static analysis passed");
+        assertThat(runExpectingExitCode(0, "check")).contains("static analysis passed");
     }
 
     @Test
@@ -147,15 +147,15 @@ class TestCommandTest {
         injectWarning("actors/Old.java");
         var log = root.resolve("target/test-results/analysis.log");
 
-        assertThat(runCommand(0, "check")).doesNotContain("Old.java");
+        assertThat(runExpectingExitCode(0, "check")).doesNotContain("Old.java");
         assertThat(log).content().contains("Old.java");
-        runCommand(0, "check");
+        runExpectingExitCode(0, "check");
         assertThat(log).content().doesNotContain("Old.java");
     }
 
     @Test
     void topicsRunSequentiallyWithTheirPrerequisites() throws IOException {
-        assertThat(runCommand(0, "lockstep", "backup", "-pl", "src/test"))
+        assertThat(runExpectingExitCode(0, "lockstep", "backup", "-pl", "src/test"))
                 .containsSubsequence(
                         "guest debian programs\n",
                         "-Ponly-tagged -Dbelay.tags=lockstep -pl src/test\n",
@@ -164,24 +164,24 @@ class TestCommandTest {
 
     @Test
     void unitTestsDoNotNeedRootButOtherTopicsDo() throws IOException {
-        assertThat(runCommand(0, "unit")).doesNotContain("needs root", "parts:");
-        assertThat(runCommand(0, "unit", "lockstep")).contains("needs root", "guest\n");
+        assertThat(runExpectingExitCode(0, "unit")).doesNotContain("needs root", "parts:");
+        assertThat(runExpectingExitCode(0, "unit", "lockstep")).contains("needs root", "guest\n");
     }
 
     @Test
     void runsNamedTestRegardlessOfTopic() throws IOException {
-        assertThat(runCommand(0, "--deep", "-Dtest=SavingTest#once"))
+        assertThat(runExpectingExitCode(0, "--deep", "-Dtest=SavingTest#once"))
                 .contains("debian", "-Dbelay.tags=any() -Dtest=SavingTest#once -Dbelay.deep=true");
     }
 
     @Test
     void failsWhenNameMatchesNoTest() throws IOException {
-        assertThat(runCommand(1, "-Dtest=TypoTest")).contains("no test matches");
+        assertThat(runExpectingExitCode(1, "-Dtest=TypoTest")).contains("no test matches");
     }
 
     @Test
     void rejectsUnknownTopicBeforeRunningAnything() throws IOException {
-        assertThat(runCommand(2, "lockstep", "backups"))
+        assertThat(runExpectingExitCode(2, "lockstep", "backups"))
                 .contains("no test topic 'backups'", "unit lockstep backup")
                 .doesNotContain("maven:");
     }
@@ -189,9 +189,9 @@ class TestCommandTest {
     @Test
     void mistypedOptionKeepsLogsOfLastFailure() throws IOException {
         injectFailure("lockstep");
-        runCommand(1, "lockstep", "--offline");
+        runExpectingExitCode(1, "lockstep", "--offline");
 
-        assertThat(runCommand(2, "lockstep", "--depe")).contains("unknown option '--depe'");
+        assertThat(runExpectingExitCode(2, "lockstep", "--depe")).contains("unknown option '--depe'");
         assertThat(root.resolve("target/test-results/lockstep/maven.log"))
                 .content()
                 .contains("--offline");
@@ -199,8 +199,8 @@ class TestCommandTest {
 
     @Test
     void topicThatRanNoTestsDoesNotPass() throws IOException {
-        assertThat(runCommand(1, "lockstep", "-pl", "deployment")).contains("lockstep   no tests");
-        assertThat(runCommand(0, "lockstep", "backup", "-pl", "deployment"))
+        assertThat(runExpectingExitCode(1, "lockstep", "-pl", "deployment")).contains("lockstep   no tests");
+        assertThat(runExpectingExitCode(0, "lockstep", "backup", "-pl", "deployment"))
                 .contains("lockstep   no tests", "backup     passed");
     }
 
@@ -208,42 +208,42 @@ class TestCommandTest {
     void continuesAfterFailedTopicAndKeepsOnlyItsLogs() throws IOException {
         injectFailure("lockstep");
 
-        assertThat(runCommand(1, "--deep"))
+        assertThat(runExpectingExitCode(1, "--deep"))
                 .containsSubsequence("lockstep   FAILED", "backup     passed");
         assertThat(root.resolve("target/test-results/lockstep/labs/node.log")).exists();
         assertThat(root.resolve("target/test-results/backup/labs")).doesNotExist();
     }
 
     @Test
-    void deepRunSkipsPassedTopicsUntilFileChanges() throws IOException {
+    void deepRunSkipsPassedTopicsUntilCheckoutIsModified() throws IOException {
         var failureMarker = injectFailure("lockstep");
-        runCommand(1, "--deep");
+        runExpectingExitCode(1, "--deep");
         Files.delete(failureMarker);
 
-        assertThat(runCommand(0, "--deep"))
+        assertThat(runExpectingExitCode(0, "--deep"))
                 .contains("tags=lockstep", "unit       passed earlier", "backup     passed earlier")
                 .doesNotContain("tags=backup");
-        assertThat(runCommand(0, "--deep", "--again")).doesNotContain("earlier");
+        assertThat(runExpectingExitCode(0, "--deep", "--again")).doesNotContain("earlier");
         Files.writeString(root.resolve("pom.xml"), "changed");
-        assertThat(runCommand(0, "--deep")).doesNotContain("earlier");
+        assertThat(runExpectingExitCode(0, "--deep")).doesNotContain("earlier");
     }
 
     @Test
-    void deepRunRepeatsOnlyTopicsThatLaterFailedNormalRun() throws IOException {
-        runCommand(0, "--deep");
-        runCommand(0, "lockstep");
+    void deepRunRepeatsTopicThatHasSinceFailedInNormalRun() throws IOException {
+        runExpectingExitCode(0, "--deep");
+        runExpectingExitCode(0, "lockstep");
         var failureMarker = injectFailure("backup");
-        runCommand(1, "backup");
+        runExpectingExitCode(1, "backup");
         Files.delete(failureMarker);
 
-        assertThat(runCommand(0, "--deep")).contains("lockstep   passed earlier", "tags=backup");
+        assertThat(runExpectingExitCode(0, "--deep")).contains("lockstep   passed earlier", "tags=backup");
     }
 
     @Test
     void deepRunIgnoresSuccessOfNormalOrPartialRuns() throws IOException {
-        runCommand(0, "backup");
-        runCommand(0, "--deep", "lockstep", "-pl", "actors");
+        runExpectingExitCode(0, "backup");
+        runExpectingExitCode(0, "--deep", "lockstep", "-pl", "actors");
 
-        assertThat(runCommand(0, "--deep")).doesNotContain("earlier");
+        assertThat(runExpectingExitCode(0, "--deep")).doesNotContain("earlier");
     }
 }

@@ -24,13 +24,13 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     @TempDir static Path directory;
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("released3", ThirdReleaseDataTest::options);
+    static final LabExtension LAB = new LabExtension("released3", ThirdReleaseDataTest::withRecordedData);
 
     ThirdReleaseDataTest() {
         super(LAB, RECORDING);
     }
 
-    private static LabOptions options(LabOptions options) {
+    private static LabOptions withRecordedData(LabOptions options) {
         return RECORDING
                 .unpack(options, directory)
                 .withEnvironment(RecordedTime.environment(RESTART_TIME, directory));
@@ -38,9 +38,9 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void preservesImagesAndDisks() {
-        awaitThat(() -> assertContainsJson(get("/api/v1/images"), RECORDING.json("images.json")));
+        assertEventually(() -> assertContainsJson(get("/api/v1/images"), RECORDING.json("images.json")));
         for (var vm : List.of("web", "twin")) {
-            awaitThat(() ->
+            assertEventually(() ->
                     assertThat(describeDiskFiles(vm, get("/api/v1/disks")))
                             .hasSize(2)
                             .isEqualTo(describeDiskFiles(vm, RECORDING.json("files.json"))));
@@ -49,8 +49,8 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
 
     @Test
     void preservesBackupAndDrillSchedules() {
-        awaitThat(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
-        awaitThat(() -> assertContainsJson(get("/api/v1/drills"), RECORDING.json("drills.json")));
+        assertEventually(() -> assertContainsJson(get("/api/v1/backups"), RECORDING.json("backups.json")));
+        assertEventually(() -> assertContainsJson(get("/api/v1/drills"), RECORDING.json("drills.json")));
     }
 
     /** This test runs last, because it deletes a VM that the other tests need. */
@@ -74,6 +74,6 @@ class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
                 lab.name());
 
         new ClusterDriver(lab).awaitRunning("restored");
-        awaitChecksum("restored", Objects.requireNonNull(RECORDING.diskChecksums().get("web")));
+        awaitChecksum("restored", Objects.requireNonNull(RECORDING.checksumsByVm().get("web")));
     }
 }

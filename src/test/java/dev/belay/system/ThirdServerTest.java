@@ -50,7 +50,7 @@ class ThirdServerTest {
         var secondary = lockstepVm.secondary();
         var spareServer = spareServer();
 
-        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().kill(primary), secondary);
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().cutPower(primary), secondary);
         awaitLockstepOn(secondary, spareServer);
         // The failed server may be a Raft voter. Restart it, so that a majority remains after the
         // next failure.
@@ -58,7 +58,7 @@ class ThirdServerTest {
         LAB.lab().awaitReady(primary, ClusterDriver.TIMEOUT);
         awaitLockstepOn(secondary, spareServer);
 
-        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().kill(secondary), spareServer);
+        lockstepVm.assertUninterruptedWithWrites(() -> LAB.lab().cutPower(secondary), spareServer);
     }
 
     @Test
@@ -72,7 +72,7 @@ class ThirdServerTest {
             awaitLockstepOn(survivor, spareServer);
             LAB.lab().resume(hungServer);
             LockstepVmDriver.awaitKilled(replacedQemu);
-            filterMonitor.check();
+            filterMonitor.assertNoViolation();
         }
     }
 
@@ -93,10 +93,10 @@ class ThirdServerTest {
         var spareServer = spareServer();
         var replacedQemu = lockstepVm.qemu(partitionedServer);
         lockstepVm.assertUninterruptedWithWrites(
-                () -> LAB.lab().cut(partitionedServer, Lab.Direction.BOTH), survivor);
+                () -> LAB.lab().cutNetwork(partitionedServer, Lab.Direction.BOTH), survivor);
         awaitLockstepOn(survivor, spareServer);
         // The replaced QEMU is only paused. It is killed once the partition heals.
-        LAB.lab().heal(partitionedServer);
+        LAB.lab().healNetwork(partitionedServer);
         LockstepVmDriver.awaitKilled(replacedQemu);
     }
 
@@ -104,7 +104,7 @@ class ThirdServerTest {
     void secondaryTakesOverWhenPrimaryNodeProcessCrashes() {
         var primary = lockstepVm.primary();
         lockstepVm.assertUninterruptedWithWrites(
-                () -> LAB.lab().crash(primary), lockstepVm.secondary());
+                () -> LAB.lab().crashNodeProcess(primary), lockstepVm.secondary());
     }
 
     private static String spareServer() {

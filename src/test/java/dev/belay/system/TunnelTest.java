@@ -22,7 +22,7 @@ class TunnelTest {
      * The ports for actor messages, for the Raft log, and for liveness checks of the node and of
      * its VM watchdogs.
      */
-    private static final List<Integer> PORTS = List.of(7355, 7356, 7357, 7358);
+    private static final List<Integer> CLUSTER_PORTS = List.of(7355, 7356, 7357, 7358);
 
     @RegisterExtension
     static final LabExtension LAB = new LabExtension("tunnel", TunnelTest::withEncryption);
@@ -37,16 +37,16 @@ class TunnelTest {
     void vmFailsOverAndOutsiderCanNeitherReadNorConnect() throws IOException {
         var eavesdropper = new Eavesdropper(LAB.lab());
         eavesdropper.startCounting();
-        var guest = cluster.createVmWithOneLine("web");
+        var guest = cluster.createVmWithDiskData("web");
         var originalServer = cluster.serverOf("web");
         var epoch = cluster.epoch("web");
 
-        for (var port : PORTS) {
+        for (var port : CLUSTER_PORTS) {
             assertThat(eavesdropper.canConnect(originalServer, port))
                     .as("port %d of %s", port, originalServer)
                     .isFalse();
         }
-        cluster.lab().kill(originalServer);
+        cluster.lab().cutPower(originalServer);
         cluster.awaitNewerEpoch("web", epoch, guest);
 
         assertThat(cluster.serverOf("web")).isEqualTo(cluster.otherServer(originalServer));
@@ -70,7 +70,7 @@ class TunnelTest {
     /** Peers switch to the new key once the node has announced it. */
     @Test
     void nodeRotatesKeyWhileVmRuns() throws IOException {
-        var guest = cluster.createVmWithOneLine("mail");
+        var guest = cluster.createVmWithDiskData("mail");
         var server = cluster.serverOf("mail");
         var epoch = cluster.epoch("mail");
         var oldKey =
@@ -89,7 +89,7 @@ class TunnelTest {
                         assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
 
         assertThat(cluster.epoch("mail")).as("epoch of the VM").isEqualTo(epoch);
-        assertThat(guest.append("line")).isPresent();
+        assertThat(guest.appendLineToDisk("line")).isPresent();
         assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
         cluster.deleteVm("mail");
     }
@@ -122,7 +122,7 @@ class TunnelTest {
         }
     }
 
-    private static void setEncryption(String httpMethod, boolean enabled) {
+    private static void setEncryption(String httpMethod, boolean expectEnabled) {
         var path = "/api/v1/cluster/encryption";
         assertThat(RawApi.call(LAB.lab(), httpMethod, path, "").status()).isEqualTo(200);
         await().atMost(ClusterDriver.TIMEOUT)
@@ -132,8 +132,8 @@ class TunnelTest {
                                 .hasSize(3)
                                 .allSatisfy(node -> {
                                     assertThat(node.path("encrypted").asBoolean())
-                                            .isEqualTo(enabled);
-                                    assertThat(node.path("closed").asBoolean()).isEqualTo(enabled);
+                                            .isEqualTo(expectEnabled);
+                                    assertThat(node.path("closed").asBoolean()).isEqualTo(expectEnabled);
                                 }));
     }
 

@@ -60,10 +60,10 @@ class UefiTest {
 
         // The other server's console log begins only when lockstep replication starts. A match
         // after the failover therefore cannot come from earlier output.
-        var server = cluster.serverOf("modern");
-        LAB.lab().kill(server);
+        var primaryServer = cluster.serverOf("modern");
+        LAB.lab().cutPower(primaryServer);
         await().atMost(ClusterDriver.TIMEOUT)
-                .until(() -> cluster.serverOf("modern").equals(cluster.otherServer(server)));
+                .until(() -> cluster.serverOf("modern").equals(cluster.otherServer(primaryServer)));
         awaitIsoContent(SECOND_CONTENT);
     }
 
@@ -98,7 +98,7 @@ class UefiTest {
 
     private static WebSocket openConsole(HttpClient client) throws Exception {
         var address =
-                api().resolve(VM_PATH + "/console/stream").toString().replaceFirst("^http", "ws");
+                apiUri().resolve(VM_PATH + "/console/stream").toString().replaceFirst("^http", "ws");
         return client.newWebSocketBuilder()
                 .buildAsync(URI.create(address), new WebSocket.Listener() {})
                 .get();
@@ -107,12 +107,12 @@ class UefiTest {
     private static String readConsoleLog() throws IOException, InterruptedException {
         try (var client = HttpClient.newHttpClient()) {
             var request =
-                    HttpRequest.newBuilder(api().resolve(VM_PATH + "/console?lines=10000")).build();
+                    HttpRequest.newBuilder(apiUri().resolve(VM_PATH + "/console?lines=10000")).build();
             return client.send(request, BodyHandlers.ofString()).body();
         }
     }
 
-    private static URI api() {
-        return LAB.lab().apis().getFirst();
+    private static URI apiUri() {
+        return LAB.lab().apiUris().getFirst();
     }
 }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  */
 @Tag("network")
 class UnhealthyServerMigrationTest {
-    private static final String VM = "connected";
+    private static final String VM_NAME = "connected";
 
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
@@ -34,16 +34,16 @@ class UnhealthyServerMigrationTest {
     @Test
     @Tag("smoke")
     void vmMigratesWhenServerLosesUplink() {
-        var guest = cluster.createVm(VM, TestVm.Disk.EPHEMERAL);
+        var guest = cluster.createVm(VM_NAME, TestVm.Disk.EPHEMERAL);
         var bootId = guest.bootId();
-        var unhealthyServer = cluster.serverOf(VM);
+        var unhealthyServer = cluster.serverOf(VM_NAME);
         try (var client = new ContinuousClient(guest.address(), 7)) {
             await().atMost(ClusterDriver.TIMEOUT).until(() -> client.replyCount() > 20);
 
-            cluster.lab().fail(unhealthyServer, ComponentFault.UPLINK_CARRIER);
+            cluster.lab().injectFault(unhealthyServer, ComponentFault.UPLINK_CARRIER);
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
-                    .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(unhealthyServer)));
+                    .until(() -> cluster.serverOf(VM_NAME).equals(cluster.otherServer(unhealthyServer)));
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> uplinkHealth(unhealthyServer).equals("FAILED"));
@@ -56,17 +56,17 @@ class UnhealthyServerMigrationTest {
                     .startsWith(replies.size() + " ");
         }
         assertThat(guest.bootId()).as("never rebooted").isEqualTo(bootId);
-        assertThat(cluster.lastFailoverReport(VM).path("cause").asText())
+        assertThat(cluster.lastFailoverReport(VM_NAME).path("cause").asText())
                 .contains("br0 has failed", "up0 has no carrier");
 
         cluster.lab().repair(unhealthyServer, ComponentFault.Component.UPLINK);
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> uplinkHealth(unhealthyServer).equals("HEALTHY"));
-        assertThat(cluster.serverOf(VM))
+        assertThat(cluster.serverOf(VM_NAME))
                 .as("VM does not migrate back")
                 .isEqualTo(cluster.otherServer(unhealthyServer));
-        cluster.awaitSingleQemu(VM);
-        cluster.deleteVm(VM);
+        cluster.awaitSingleQemu(VM_NAME);
+        cluster.deleteVm(VM_NAME);
     }
 }

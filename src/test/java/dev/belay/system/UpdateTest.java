@@ -27,11 +27,11 @@ class UpdateTest {
     @TempDir static Path directory;
 
     @RegisterExtension
-    static final LabExtension LAB = new LabExtension("updates", UpdateTest::withInstallations);
+    static final LabExtension LAB = new LabExtension("updates", UpdateTest::installBelayOnEachNode);
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    private static LabOptions withInstallations(LabOptions options) {
+    private static LabOptions installBelayOnEachNode(LabOptions options) {
         try {
             Script.run(
                     "env",
@@ -54,7 +54,7 @@ class UpdateTest {
         // supports.
         var guests = new LinkedHashMap<String, GuestClient>();
         var bootIds = new LinkedHashMap<String, Optional<String>>();
-        var clients = new LinkedHashMap<String, SteadyClient>();
+        var steadyClients = new LinkedHashMap<String, SteadyClient>();
         for (var level : List.of("restart", "component", "system")) {
             var vm =
                     TestVm.of(level)
@@ -63,7 +63,7 @@ class UpdateTest {
                             .withBootTimeout(ClusterDriver.TIMEOUT);
             var address = LAB.lab().createVm(vm).address();
             guests.put(level, new GuestClient(address, (int) ClusterDriver.TIMEOUT.toMillis()));
-            clients.put(level, new SteadyClient(address));
+            steadyClients.put(level, new SteadyClient(address));
         }
         LAB.lab().awaitLockstep("system", ClusterDriver.TIMEOUT);
         guests.forEach((level, guest) -> bootIds.put(level, guest.bootId()));
@@ -71,9 +71,9 @@ class UpdateTest {
         var outputs = new ArrayList<String>();
         for (var args : List.of(List.<String>of(), List.of("--back"))) {
             for (var node : LAB.lab().nodes()) {
-                clients.values().forEach(SteadyClient::resetLongestWait);
+                steadyClients.values().forEach(SteadyClient::resetLongestWait);
                 outputs.add(updateNode(node, args));
-                printLongestWaits(node, args, clients);
+                printLongestWaitsAndAssertReady(node, args, steadyClients);
             }
         }
 
@@ -85,11 +85,11 @@ class UpdateTest {
                 assertThat(guest.bootId())
                         .as("boot ID of %s", level)
                         .isEqualTo(bootIds.get(level)));
-        clients.forEach((level, client) ->
+        steadyClients.forEach((level, client) ->
                 assertThat(client.stats())
                         .as("client statistics of %s", level)
                         .matches(SteadyClient.Stats::isErrorFree));
-        clients.values().forEach(SteadyClient::close);
+        steadyClients.values().forEach(SteadyClient::close);
     }
 
     /**
@@ -97,7 +97,7 @@ class UpdateTest {
      * node.
      */
     private String updateNode(String node, List<String> args) throws IOException {
-        var nodeDirectory = LAB.lab().config(node).getParent();
+        var nodeDirectory = LAB.lab().configFile(node).getParent();
         var command =
                 new ArrayList<>(
                         List.of(
@@ -110,17 +110,17 @@ class UpdateTest {
                                 directory.resolve(node).resolve("belay").toString(),
                                 "update",
                                 "--api",
-                                LAB.lab().api(node).toString()));
+                                LAB.lab().apiUri(node).toString()));
         command.addAll(args);
         return Script.run(command.toArray(String[]::new));
     }
 
-    private void printLongestWaits(
-            String node, List<String> args, Map<String, SteadyClient> clients) {
-        clients.forEach((level, client) ->
+    private void printLongestWaitsAndAssertReady(
+            String node, List<String> args, Map<String, SteadyClient> steadyClients) {
+        steadyClients.forEach((level, client) ->
                 System.out.printf(
                         "longest wait at level %s while %s was updated %s: %d ms%n",
-                        level, node, args, client.awaitSettledStats().longestWait().toMillis()));
+                        level, node, args, client.awaitMoreReplies().longestWait().toMillis()));
         assertThat(cluster.lab().status().isReady()).isTrue();
     }
 }

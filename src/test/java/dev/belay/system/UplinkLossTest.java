@@ -54,7 +54,7 @@ class UplinkLossTest {
             setCarrier(server, false);
             await("uplink failover")
                     .atMost(ClusterDriver.TIMEOUT)
-                    .until(() -> !links(server, "type", "vxlan").isEmpty());
+                    .until(() -> !listLinks(server, "type", "vxlan").isEmpty());
             awaitMoreReplies(client);
             assertThat(client.stats().longestWait()).isLessThan(MAX_STALL);
 
@@ -62,7 +62,7 @@ class UplinkLossTest {
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().servers())
-                                    .allMatch(name -> links(name, "type", "vxlan").isEmpty()));
+                                    .allMatch(name -> listLinks(name, "type", "vxlan").isEmpty()));
             awaitMoreReplies(client);
             assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
         }
@@ -76,7 +76,7 @@ class UplinkLossTest {
         var server = cluster.serverOf(VM);
         try (var client = new ContinuousClient(guest.address(), 7)) {
             client.awaitMoreReplies(10);
-            cluster.lab().fail(server, ComponentFault.UPLINK_SILENT);
+            cluster.lab().injectFault(server, ComponentFault.UPLINK_SILENT);
             client.awaitMoreReplies(10);
         } finally {
             cluster.repair(server);
@@ -98,10 +98,10 @@ class UplinkLossTest {
     }
 
     private static void awaitMoreReplies(SteadyClient client) {
-        var repliesBefore = client.stats().replies();
+        var repliesBefore = client.stats().replyCount();
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() ->
-                        client.stats().replies() > repliesBefore + 50
+                        client.stats().replyCount() > repliesBefore + 50
                                 || !client.stats().isErrorFree());
         assertThat(client.stats().isErrorFree()).as("%s", client.stats()).isTrue();
     }
@@ -111,7 +111,7 @@ class UplinkLossTest {
      * down.
      */
     private void setCarrier(String server, boolean isUp) {
-        var peerIndex = links(server, "dev", "up0").path(0).path("link_index").asInt();
+        var peerIndex = listLinks(server, "dev", "up0").path(0).path("link_index").asInt();
         for (var link : runForJson("ip", "-j", "link")) {
             if (link.path("ifindex").asInt() == peerIndex) {
                 run("ip", "link", "set", "dev", link.path("ifname").asText(), isUp ? "up" : "down");
@@ -119,7 +119,7 @@ class UplinkLossTest {
         }
     }
 
-    private JsonNode links(String server, String... filter) {
+    private JsonNode listLinks(String server, String... filter) {
         return runForJson(
                 Stream.concat(
                                 Stream.of(

@@ -35,12 +35,12 @@ final class VmHistoryChecker implements AutoCloseable {
     private final PacketFilterMonitor filterMonitor;
     private final List<Thread> observers = new ArrayList<>();
     private final Set<String> locations = new HashSet<>();
-    private final List<Observation> observations = new ArrayList<>();
-    private final List<Long> acknowledgedLines = new ArrayList<>();
+    private final List<ProbeReply> replies = new ArrayList<>();
+    private final List<Long> acknowledgedLineNumbers = new ArrayList<>();
     private volatile boolean closed;
 
     /** The guest's reply to a probe. */
-    private record Observation(
+    private record ProbeReply(
             String bootId, String location, long sentNanos, long receivedNanos) {}
 
     private VmHistoryChecker(Lab lab, String vm, GuestClient guest) {
@@ -61,7 +61,7 @@ final class VmHistoryChecker implements AutoCloseable {
         }
         checker.startProbing(OUTSIDE, () -> checker.probe(OUTSIDE));
         if (disk == TestVm.Disk.SHARED) {
-            checker.startObserver("writer", checker::append);
+            checker.startObserver("writer", checker::appendLine);
         }
         return checker;
     }
@@ -101,23 +101,23 @@ final class VmHistoryChecker implements AutoCloseable {
         guest.bootId()
                 .ifPresent(bootId -> {
                     synchronized (this) {
-                        observations.add(
-                                new Observation(bootId, location, sentNanos, System.nanoTime()));
+                        replies.add(
+                                new ProbeReply(bootId, location, sentNanos, System.nanoTime()));
                     }
                 });
     }
 
-    private void append() {
-        guest.append("line")
+    private void appendLine() {
+        guest.appendLineToDisk("line")
                 .ifPresent(number -> {
                     synchronized (this) {
-                        acknowledgedLines.add(number);
+                        acknowledgedLineNumbers.add(number);
                     }
                 });
     }
 
     synchronized long bootCount() {
-        return observations.stream().map(Observation::bootId).distinct().count();
+        return replies.stream().map(ProbeReply::bootId).distinct().count();
     }
 
     /**
@@ -136,7 +136,7 @@ final class VmHistoryChecker implements AutoCloseable {
      */
     private void awaitRepliesAtAllLocations() {
         var now = System.nanoTime();
-        var poweredLocations = locations.stream().filter(this::hasNetwork).toList();
+        var poweredLocations = locations.stream().filter(this::isPoweredOn).toList();
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     assertThat(locationsWithRepliesSince(now)).containsAll(poweredLocations);
@@ -144,15 +144,15 @@ final class VmHistoryChecker implements AutoCloseable {
                 });
     }
 
-    private boolean hasNetwork(String location) {
+    private boolean isPoweredOn(String location) {
         return location.equals(OUTSIDE)
                 || Files.exists(Path.of("/run/netns", lab.namespace(location)));
     }
 
     private synchronized Set<String> locationsWithRepliesSince(long sinceNanos) {
-        return observations.stream()
-                .filter(observation -> observation.sentNanos >= sinceNanos)
-                .map(Observation::location)
+        return replies.stream()
+                .filter(reply -> reply.sentNanos >= sinceNanos)
+                .map(ProbeReply::location)
                 .collect(Collectors.toSet());
     }
 
@@ -160,15 +160,15 @@ final class VmHistoryChecker implements AutoCloseable {
         assertThat(findOverlappingBoots())
                 .as("boots of %s that answered at the same time", vm)
                 .isEmpty();
-        filterMonitor.check();
-        assertThat(acknowledgedLines)
+        filterMonitor.assertNoViolation();
+        assertThat(acknowledgedLineNumbers)
                 .as("acknowledged line numbers (a duplicate indicates a lost line)")
                 .isSorted()
                 .doesNotHaveDuplicates();
-        if (!acknowledgedLines.isEmpty()) {
-            assertThat(new GuestClient(guest.address()).lineCount())
+        if (!acknowledgedLineNumbers.isEmpty()) {
+            assertThat(new GuestClient(guest.address()).diskLineCount())
                     .as("lines on the disk")
-                    .isGreaterThanOrEqualTo(acknowledgedLines.getLast());
+                    .isGreaterThanOrEqualTo(acknowledgedLineNumbers.getLast());
         }
     }
 
@@ -177,24 +177,24 @@ final class VmHistoryChecker implements AutoCloseable {
      * had replied.
      */
     private List<String> findOverlappingBoots() {
-        Map<String, List<Observation>> byBoot = new LinkedHashMap<>();
-        observations.stream()
-                .sorted(Comparator.comparingLong(Observation::receivedNanos))
-                .forEach(observation ->
-                        byBoot.computeIfAbsent(observation.bootId, _ -> new ArrayList<>())
-                                .add(observation));
+        Map<String, List<ProbeReply>> byBoot = new LinkedHashMap<>();
+        replies.stream()
+                .sorted(Comparator.comparingLong(ProbeReply::receivedNanos))
+                .forEach(reply ->
+                        byBoot.computeIfAbsent(reply.bootId, _ -> new ArrayList<>())
+                                .add(reply));
         var violations = new ArrayList<String>();
         var boots = new ArrayList<>(byBoot.values());
         for (int i = 1; i < boots.size(); i++) {
             var firstReply = boots.get(i).getFirst();
             for (var earlierBoot : boots.subList(0, i)) {
                 earlierBoot.stream()
-                        .filter(observation -> observation.sentNanos > firstReply.receivedNanos)
-                        .map(observation ->
+                        .filter(reply -> reply.sentNanos > firstReply.receivedNanos)
+                        .map(reply ->
                                 "%s answered %d ms after %s had"
                                         .formatted(
-                                                observation,
-                                                (observation.sentNanos - firstReply.receivedNanos)
+                                                reply,
+                                                (reply.sentNanos - firstReply.receivedNanos)
                                                         / 1_000_000,
                                                 firstReply))
                         .forEach(violations::add);

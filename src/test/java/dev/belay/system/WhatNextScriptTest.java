@@ -15,14 +15,14 @@ class WhatNextScriptTest {
     @Test
     void printsPendingNodesAndThenNextSteps(@TempDir Path directory) throws IOException {
         // The second node becomes ready on the second health check.
-        Script.installFake(
+        Script.installFakeProgram(
                 directory,
                 "health",
                 """
                 #!/bin/sh
                 [ "$BELAY_HTTP_ADDRESS" = 192.0.2.1 ] || ! mkdir "${0%/*}/asked" 2>/dev/null
                 """);
-        Script.installFake(directory, "sleep", "#!/bin/sh\n");
+        Script.installFakeProgram(directory, "sleep", "#!/bin/sh\n");
 
         var output =
                 Script.run(

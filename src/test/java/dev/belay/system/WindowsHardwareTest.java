@@ -38,35 +38,35 @@ class WindowsHardwareTest {
     private GuestClient guest;
 
     @Test
-    void sealedSecretsSurviveFailoversMigrationAndRestore(@TempDir Path backups)
+    void sealedSecretsSurviveFailoversMigrationAndRestore(@TempDir Path backupRoot)
             throws IOException {
         createVm();
         var originalVm = cluster.vm(VM);
-        assertThat(guest.shell("cat /sys/class/dmi/id/product_uuid"))
+        assertThat(guest.runShell("cat /sys/class/dmi/id/product_uuid"))
                 .isEqualTo(originalVm.path("uuid").asText());
-        assertThat(guest.shell("grep -m1 flags /proc/cpuinfo"))
+        assertThat(guest.runShell("grep -m1 flags /proc/cpuinfo"))
                 .contains("sse4_2", "popcnt", "avx2");
-        assertThat(guest.shell("cat /sys/bus/virtio/devices/*/device")).contains("0x0004");
+        assertThat(guest.runShell("cat /sys/bus/virtio/devices/*/device")).contains("0x0004");
         assertThat(
-                        Long.parseLong(guest.shell("cat /sys/class/rtc/rtc0/since_epoch"))
+                        Long.parseLong(guest.runShell("cat /sys/class/rtc/rtc0/since_epoch"))
                                 - Instant.now().getEpochSecond())
                 .as("the hardware clock's offset in Asia/Tokyo")
                 .isBetween(9 * 3600L - 600, 9 * 3600L + 600);
-        assertThat(generationId()).isEqualTo(originalVm.path("generationId").asText());
+        assertThat(generationIdInQemu()).isEqualTo(originalVm.path("generationId").asText());
 
         for (var level : List.of("restart", "component", "system")) {
             runVmCommand("protect win --wait --level " + level);
             awaitProtected();
             var bootId = guest.bootId();
-            tpm().seal();
-            cutPower();
+            tpm().sealNewSecret();
+            failOverByPowerCut();
             assertThat(guest.bootId().equals(bootId))
                     .as("same boot at level %s", level)
                     .isEqualTo(level.equals("system"));
             tpm().assertSecretsReadable();
         }
 
-        tpm().seal();
+        tpm().sealNewSecret();
         awaitTpmStateSaved();
         assertThat(runVmCommand("verify win --no-repair")).contains("'tpm-state'");
         runVmCommand("protect win --wait --level component");
@@ -74,29 +74,29 @@ class WindowsHardwareTest {
         runVmCommand("move win --wait " + cluster.otherServer(cluster.serverOf(VM)));
         tpm().assertSecretsReadable();
         awaitProtected();
-        assertThat(generationId()).isEqualTo(originalVm.path("generationId").asText());
+        assertThat(generationIdInQemu()).isEqualTo(originalVm.path("generationId").asText());
 
-        var backupOutput = runVmCommand("backup win --to " + backups);
+        var backupOutput = runVmCommand("backup win --to " + backupRoot);
         assertThat(backupOutput).contains("VssOption");
         assertThat(
                         runVmCommand(
                                 "backup win --to "
-                                        + Files.createDirectory(backups.resolve("next"))))
+                                        + Files.createDirectory(backupRoot.resolve("next"))))
                 .doesNotContain("VssOption");
-        var backupPathMatcher = Pattern.compile(backups + "/win-[-\\d]+").matcher(backupOutput);
+        var backupPathMatcher = Pattern.compile(backupRoot + "/win-[-\\d]+").matcher(backupOutput);
         assertThat(backupPathMatcher.find()).isTrue();
         runVmCommand("restore --replace --wait " + backupPathMatcher.group());
         cluster.awaitReachable(guest);
         tpm().assertSecretsReadable();
         var restoredVm = cluster.vm(VM);
         assertThat(restoredVm.path("uuid")).isEqualTo(originalVm.path("uuid"));
-        assertThat(generationId())
+        assertThat(generationIdInQemu())
                 .isEqualTo(restoredVm.path("generationId").asText())
                 .isNotEqualTo(originalVm.path("generationId").asText());
 
         // Belay must restart a VM whose TPM emulator has crashed, because the VM can then neither
         // migrate nor unseal secrets.
-        tpm().seal();
+        tpm().sealNewSecret();
         awaitTpmStateSaved();
         long epoch = cluster.epoch(VM);
         tpmEmulator().destroyForcibly();
@@ -141,13 +141,13 @@ class WindowsHardwareTest {
     }
 
     private void awaitProtected() {
-        new DebianServer(LAB.lab(), VM, guest.address()).awaitProtected();
+        new DebianTestVm(LAB.lab(), VM, guest.address()).awaitProtected();
     }
 
-    private void cutPower() {
+    private void failOverByPowerCut() {
         awaitTpmStateSaved();
         var server = cluster.serverOf(VM);
-        LAB.lab().kill(server);
+        LAB.lab().cutPower(server);
         await().atMost(ClusterDriver.TIMEOUT)
                 .until(() -> cluster.serverOf(VM).equals(cluster.otherServer(server)));
         cluster.awaitReachable(guest);
@@ -184,12 +184,12 @@ class WindowsHardwareTest {
                 .orElseThrow();
     }
 
-    private String generationId() throws IOException {
-        var qemu = LAB.lab().runningQemus(VM).getFirst();
+    private String generationIdInQemu() throws IOException {
+        var qemu = LAB.lab().unpausedQemus(VM).getFirst();
         var commandLine =
                 Files.readString(
                         Path.of("/proc/" + qemu.pid() + "/cmdline"), StandardCharsets.ISO_8859_1);
-        assertThat(guest.shell("ls /sys/bus/acpi/devices")).contains("QEMUVGID");
+        assertThat(guest.runShell("ls /sys/bus/acpi/devices")).contains("QEMUVGID");
         return commandLine.replaceFirst("(?s).*vmgenid,guid=(.{36}).*", "$1");
     }
 

@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
  * <p>Components are listed in serialized order, each as {@code name@declaredPosition}.
  */
 class WireNamesTest {
-    private static final Path GOLDEN = Path.of("resources/wire-names.txt");
+    private static final Path GOLDEN_FILE = Path.of("resources/wire-names.txt");
 
     /** Their type names are stored in audit events, and in the event that ends a replica. */
     private static final List<Class<?>> INPUTS =
@@ -68,37 +68,37 @@ class WireNamesTest {
     @Test
     void wireNamesMatchTheGoldenList() throws Exception {
         lines.addAll(kryo.lines());
-        kryo.labels().forEach((type, label) -> explain("kryo", type, label));
-        addJson();
+        kryo.labels().forEach((type, label) -> addToLegend("kryo", type, label));
+        addJsonNames();
         addTypeNames();
-        addRecordTexts();
+        addRecordStringForms();
         addClusterNames();
         lines.sort(Comparator.naturalOrder());
         Files.write(Path.of("target/wire-classes.txt"), legend);
         Files.write(Path.of("target/wire-names.txt"), lines);
 
-        var golden = Files.readAllLines(GOLDEN);
-        assertThat(Stream.concat(missing("- ", golden, lines), missing("+ ", lines, golden)))
-                .as("changes to %s; see docs/developer/wire-names.md", GOLDEN)
+        var golden = Files.readAllLines(GOLDEN_FILE);
+        assertThat(Stream.concat(linesOnlyInFirst("- ", golden, lines), linesOnlyInFirst("+ ", lines, golden)))
+                .as("changes to %s; see docs/developer/wire-names.md", GOLDEN_FILE)
                 .isEmpty();
     }
 
     @Test
-    void everyStoredEventHasATime() {
+    void everyStoredEventHasTimestamp() {
         assertThat(kryo.eventTypes()).isNotEmpty().allMatch(JournalEvent.class::isAssignableFrom);
     }
 
-    private static Stream<String> missing(String sign, List<String> expected, List<String> actual) {
-        var rest = new ArrayList<>(expected);
-        actual.forEach(rest::remove);
-        return rest.stream().map(line -> "\n" + sign + line);
+    private static Stream<String> linesOnlyInFirst(String sign, List<String> first, List<String> second) {
+        var unmatched = new ArrayList<>(first);
+        second.forEach(unmatched::remove);
+        return unmatched.stream().map(line -> "\n" + sign + line);
     }
 
-    private void explain(String kind, Class<?> type, String label) {
+    private void addToLegend(String kind, Class<?> type, String label) {
         legend.add(kind + " " + type.getName() + " " + label);
     }
 
-    private void addJson() throws IOException, ReflectiveOperationException {
+    private void addJsonNames() throws IOException, ReflectiveOperationException {
         var mappers = new ArrayList<JsonNames>();
         for (var line : Files.readAllLines(Path.of("resources/json-roots.txt"))) {
             if (line.isEmpty() || line.startsWith("#")) {
@@ -112,20 +112,20 @@ class WireNamesTest {
                 mappers.getLast().add(fields[1], type);
             }
         }
-        var api = mappers.getFirst();
+        var apiMapper = mappers.getFirst();
         for (var event : kryo.eventTypes()) {
-            api.add("event", event);
+            apiMapper.add("event", event);
         }
         for (var mapper : mappers) {
             lines.addAll(mapper.lines());
-            mapper.labels().forEach((type, label) -> explain("json", type, label));
+            mapper.labels().forEach((type, label) -> addToLegend("json", type, label));
         }
     }
 
     private static ObjectMapper mapperOf(Class<?> owner) throws IllegalAccessException {
         var field =
                 Stream.of(owner.getDeclaredFields())
-                        .filter(it -> ObjectMapper.class.isAssignableFrom(it.getType()))
+                        .filter(candidate -> ObjectMapper.class.isAssignableFrom(candidate.getType()))
                         .findFirst()
                         .orElseThrow();
         field.setAccessible(true);
@@ -137,18 +137,18 @@ class WireNamesTest {
         for (var type : Stream.concat(kryo.eventTypes().stream(), inputs).toList()) {
             var label = kryo.labels().getOrDefault(type, "local");
             lines.add("type " + label + " " + WireNames.of(type));
-            explain("type", type, label);
+            addToLegend("type", type, label);
         }
     }
 
-    private void addRecordTexts() throws ReflectiveOperationException {
+    private void addRecordStringForms() throws ReflectiveOperationException {
         // Voters store the text of a refused guard, and their states must be identical.
         for (var type : JsonNames.implementations(JournalGuard.class).toList()) {
             var guard =
                     type.getConstructor(ServerName.class, Incarnation.class)
                             .newInstance(new ServerName("alpha"), new Incarnation(1));
             lines.add("text " + ((JournalGuard) guard).wireText());
-            explain("type", type, "guard");
+            addToLegend("type", type, "guard");
         }
         // Hashed into the names of the files that record passed self-tests.
         lines.add("text " + new QemuBuild(Path.of("qemu"), 1, 2));

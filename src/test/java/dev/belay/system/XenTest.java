@@ -100,7 +100,7 @@ class XenTest {
     @TempDir private Path sharedDirectory;
 
     @AfterEach
-    void powerOff() {
+    void cleanUpNodesAndLinks() {
         nodeProcesses.values().forEach(node -> node.destroyForcibly().onExit().join());
         Tool.run(
                 TIMEOUT,
@@ -112,8 +112,8 @@ class XenTest {
 
     @Test
     void guestFailsOverAndNeverRunsOnBothHosts() throws IOException {
-        powerOff();
-        powerOn();
+        cleanUpNodesAndLinks();
+        startCluster();
         await().atMost(TIMEOUT)
                 .pollInterval(Duration.ofSeconds(2))
                 .ignoreExceptions()
@@ -129,28 +129,28 @@ class XenTest {
         awaitVmField("protection", "PROTECTED");
         var firstServer = get("witness", "vms/web").path("primary").asText();
         var secondServer = SERVERS.get(1 - SERVERS.indexOf(firstServer));
-        var bootId = awaitBoot();
-        assertThat(guest.append("first")).contains(1L);
+        var bootId = awaitBootId();
+        assertThat(guest.appendLineToDisk("first")).contains(1L);
 
         // Disconnect the host from the cluster network only. It can still reach the clients and the
         // storage.
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "nomaster");
-        assertThat(guest.append("while isolated")).contains(2L);
+        assertThat(guest.appendLineToDisk("while isolated")).contains(2L);
         awaitVmField("primary", secondServer);
-        assertThat(awaitBoot())
+        assertThat(awaitBootId())
                 .as("first boot ID seen after the VM is reassigned")
                 .isNotEqualTo(bootId);
-        assertThat(guest.append("second")).contains(3L);
+        assertThat(guest.appendLineToDisk("second")).contains(3L);
 
         Script.run("ip", "link", "set", "xen" + firstServer + "0", "master", "xen0");
         awaitVmField("protection", "PROTECTED");
         Objects.requireNonNull(nodeProcesses.get(secondServer)).destroyForcibly();
         awaitVmField("primary", firstServer);
-        awaitBoot();
-        assertThat(guest.append("third")).contains(4L);
+        awaitBootId();
+        assertThat(guest.appendLineToDisk("third")).contains(4L);
     }
 
-    private String awaitBoot() {
+    private String awaitBootId() {
         return await().atMost(TIMEOUT)
                 .until(guest.withShortTimeout()::bootId, Optional::isPresent)
                 .orElseThrow();
@@ -175,7 +175,7 @@ class XenTest {
                 .body();
     }
 
-    private void powerOn() throws IOException {
+    private void startCluster() throws IOException {
         Files.write(sharedDirectory.resolve("web.raw"), new byte[16 << 20]);
         Files.writeString(
                 sharedDirectory.resolve("web.xml"),
@@ -191,11 +191,11 @@ class XenTest {
                 done
                 """);
         for (var node : NODES) {
-            nodeProcesses.put(node, start(node, NODES.indexOf(node) + 1));
+            nodeProcesses.put(node, startNode(node, NODES.indexOf(node) + 1));
         }
     }
 
-    private Process start(String node, int lastOctet) throws IOException {
+    private Process startNode(String node, int lastOctet) throws IOException {
         boolean isServer = SERVERS.contains(node);
         var config =
                 Files.writeString(

@@ -87,7 +87,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     private final int memoryMib;
     private final KernelBoot boot;
     private final QmpClient primary;
-    private long stoppedAtNanos;
+    private long checkpointStartNanos;
     private long checkpointCount;
     private long earlyCheckpointCount;
     private long pausedNanos;
@@ -102,7 +102,7 @@ final class BareColo implements AutoCloseable, QmpListener {
         this.boot = boot;
         try {
             removeBridge();
-            run(
+            runProgram(
                     "ip",
                     "link",
                     "add",
@@ -112,12 +112,12 @@ final class BareColo implements AutoCloseable, QmpListener {
                     "up",
                     "type",
                     "bridge");
-            run("ip", "address", "add", HOST_ADDRESS + "/24", "dev", BRIDGE);
+            runProgram("ip", "address", "add", HOST_ADDRESS + "/24", "dev", BRIDGE);
             image.ifPresentOrElse(
-                    from -> run("cp", from.toString(), file("a.raw")),
-                    () -> run("truncate", "-s", "64M", file("a.raw")));
+                    from -> runProgram("cp", from.toString(), file("a.raw")),
+                    () -> runProgram("truncate", "-s", "64M", file("a.raw")));
             primary = startQemu("a", QUORUM_OPTION + "local");
-            run("ip", "link", "set", "colo-a", "up", "master", BRIDGE);
+            runProgram("ip", "link", "set", "colo-a", "up", "master", BRIDGE);
         } catch (IOException | RuntimeException e) {
             close();
             throw e;
@@ -160,10 +160,10 @@ final class BareColo implements AutoCloseable, QmpListener {
 
     void enterLockstep() throws IOException {
         runMonitorCommands(primary, "stop");
-        run("cp", file("a.raw"), file("b.raw"));
-        run("sync", file("b.raw"));
+        runProgram("cp", file("a.raw"), file("b.raw"));
+        runProgram("sync", file("b.raw"));
         for (var overlay : List.of("hidden", "active")) {
-            run(
+            runProgram(
                     System.getenv("BELAY_QEMU_IMG"),
                     "create",
                     "-f",
@@ -179,12 +179,12 @@ final class BareColo implements AutoCloseable, QmpListener {
                         .put("driver", "replication")
                         .put("node-name", "remote")
                         .put("mode", "primary");
-        execute(
+        executeQmp(
                 primary,
                 "blockdev-add",
                 remoteDiskOptions.set(
                         "file", QemuCommand.nbdNode("nbd", HOST_ADDRESS, 9002, "local")));
-        execute(
+        executeQmp(
                 primary,
                 "x-blockdev-change",
                 QmpClient.arguments().put("parent", "disk").put("node", "remote"));
@@ -197,7 +197,7 @@ final class BareColo implements AutoCloseable, QmpListener {
      * benchmark results would then be too optimistic.
      */
     CheckpointTotals checkpointTotals() {
-        if (!execute(primary, "query-migrate", QmpClient.arguments())
+        if (!executeQmp(primary, "query-migrate", QmpClient.arguments())
                         .path("status")
                         .asText()
                         .equals("colo")
@@ -219,11 +219,11 @@ final class BareColo implements AutoCloseable, QmpListener {
         long now = System.nanoTime();
         if (name.equals("STOP")) {
             earlyCheckpointCount +=
-                    now - stoppedAtNanos < CHECKPOINT_INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
-            stoppedAtNanos = now;
+                    now - checkpointStartNanos < CHECKPOINT_INTERVAL_MILLIS * 0.85e6 ? 1 : 0;
+            checkpointStartNanos = now;
         } else if (name.equals("RESUME")) {
             checkpointCount++;
-            pausedNanos += now - stoppedAtNanos;
+            pausedNanos += now - checkpointStartNanos;
         }
     }
 
@@ -235,7 +235,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     private static void runMonitorCommands(QmpClient qemu, String lines) {
         for (var line : lines.replace("HOST", HOST_ADDRESS).lines().toList()) {
             var error =
-                    execute(
+                    executeQmp(
                                     qemu,
                                     "human-monitor-command",
                                     QmpClient.arguments().put("command-line", line))
@@ -246,7 +246,7 @@ final class BareColo implements AutoCloseable, QmpListener {
         }
     }
 
-    private static JsonNode execute(QmpClient qemu, String command, ObjectNode arguments) {
+    private static JsonNode executeQmp(QmpClient qemu, String command, ObjectNode arguments) {
         return Await.result(qemu.execute(command, arguments, LockstepTestbed.TIMEOUT));
     }
 
@@ -254,7 +254,7 @@ final class BareColo implements AutoCloseable, QmpListener {
         return dir.resolve(name).toString();
     }
 
-    private static void run(String... command) {
+    private static void runProgram(String... command) {
         var result = Tool.run(LockstepTestbed.TIMEOUT, List.of(command));
         if (!result.isSuccess()) {
             throw new LabException(String.join(" ", command) + ": " + result.errorMessage());

@@ -6,13 +6,13 @@ import dev.belay.lab.LabException;
  * A lockstep VM's checkpoint counters over a period of time. A lockstep VM runs on a primary and a
  * secondary server at once. A checkpoint briefly pauses it to copy its state to the secondary.
  *
- * @param seconds the length of the period; in a single reading, the time of that reading
+ * @param elapsedSeconds the length of the period; in a single reading, the time of that reading
  * @param earlyCount the number of checkpoints that happened early because the two instances' output
  *     differed
  * @param intervalMillis the checkpoint interval at the end of the period
  */
 record CheckpointTotals(
-        double seconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
+        double elapsedSeconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
     private static final int MIN_INTERVAL_TO_PAUSE_RATIO = 3;
 
     /** Returns the primary's totals since the VM entered lockstep. */
@@ -29,13 +29,13 @@ record CheckpointTotals(
                 statistics.path("delayMillis").asLong());
     }
 
-    static CheckpointTotals since(CheckpointTotals earlierTotals, LockstepTestbed testbed) {
+    static CheckpointTotals readSince(CheckpointTotals earlierTotals, LockstepTestbed testbed) {
         return read(testbed).minus(earlierTotals);
     }
 
     CheckpointTotals minus(CheckpointTotals earlierTotals) {
         return new CheckpointTotals(
-                seconds - earlierTotals.seconds,
+                elapsedSeconds - earlierTotals.elapsedSeconds,
                 count - earlierTotals.count,
                 earlyCount - earlierTotals.earlyCount,
                 pausedMillis - earlierTotals.pausedMillis,
@@ -44,15 +44,15 @@ record CheckpointTotals(
 
     CheckpointTotals plus(CheckpointTotals other) {
         return new CheckpointTotals(
-                seconds + other.seconds,
+                elapsedSeconds + other.elapsedSeconds,
                 count + other.count,
                 earlyCount + other.earlyCount,
                 pausedMillis + other.pausedMillis,
                 other.intervalMillis);
     }
 
-    double perSecond() {
-        return count / seconds;
+    double checkpointsPerSecond() {
+        return count / elapsedSeconds;
     }
 
     double averagePauseMillis() {
@@ -60,7 +60,7 @@ record CheckpointTotals(
     }
 
     double percentPaused() {
-        return pausedMillis / seconds / 10;
+        return pausedMillis / elapsedSeconds / 10;
     }
 
     /**

@@ -9,24 +9,24 @@ final class ColumnFormatter {
     private ColumnFormatter() {}
 
     /**
-     * Formats a table. The first {@code leftAlignedColumns} columns are left-aligned, and the
+     * Formats a table. The first {@code leftAlignedCount} columns are left-aligned, and the
      * others are right-aligned.
      */
     static String formatTable(
-            int leftAlignedColumns, List<String> header, List<List<String>> rows) {
-        var lines = Stream.concat(Stream.of(header), rows.stream()).toList();
+            int leftAlignedCount, List<String> header, List<List<String>> rows) {
+        var allRows = Stream.concat(Stream.of(header), rows.stream()).toList();
         var text = new StringBuilder();
-        for (var line : lines) {
+        for (var row : allRows) {
             text.append(text.isEmpty() ? "" : "\n");
             for (int i = 0; i < header.size(); i++) {
                 int column = i;
                 int width =
-                        lines.stream()
+                        allRows.stream()
                                 .mapToInt(cells -> cells.get(column).length())
                                 .max()
                                 .orElse(0);
-                var padding = " ".repeat(width - line.get(i).length());
-                text.append(i < leftAlignedColumns ? line.get(i) + padding : padding + line.get(i));
+                var padding = " ".repeat(width - row.get(i).length());
+                text.append(i < leftAlignedCount ? row.get(i) + padding : padding + row.get(i));
                 text.append(i < header.size() - 1 ? "  " : "");
             }
         }

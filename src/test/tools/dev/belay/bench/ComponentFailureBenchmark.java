@@ -60,8 +60,8 @@ final class ComponentFailureBenchmark {
     }
 
     private static List<Metric> measure(Scenario scenario, Benchmark.Plan plan) {
-        var writeLatencies = new ArrayList<Double>();
-        var replyLatencies = new ArrayList<Double>();
+        var maxWriteLatencies = new ArrayList<Double>();
+        var maxReplyLatencies = new ArrayList<Double>();
         long wrongReplies;
         DiskWriteClient.LineCounts diskLineCounts;
         try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
@@ -72,16 +72,16 @@ final class ComponentFailureBenchmark {
                     awaitMirror(testbed);
                     var server =
                             scenario.onPrimary
-                                    ? testbed.primary()
+                                    ? testbed.primaryServer()
                                     : testbed.vmJson().path("secondary").asText();
                     client.resetLongestWait();
                     writer.resetMaxLatency();
-                    testbed.lab().fail(server, scenario.fault);
+                    testbed.lab().injectFault(server, scenario.fault);
                     LockstepTestbed.await(
                             "the VM to stop using the degraded server",
                             () -> hasLeftServer(testbed, server));
-                    writeLatencies.add(writer.maxLatencyMillis());
-                    replyLatencies.add(client.awaitSettledStats().longestWait().toNanos() / 1e6);
+                    maxWriteLatencies.add(writer.maxLatencyMillis());
+                    maxReplyLatencies.add(client.awaitMoreReplies().longestWait().toNanos() / 1e6);
                     plan.progress()
                             .report(
                                     "run %d of %d: %s on %s: slowest write %.0f ms, slowest reply %.0f ms"
@@ -90,12 +90,12 @@ final class ComponentFailureBenchmark {
                                                     plan.runs(),
                                                     scenario.fault,
                                                     server,
-                                                    writeLatencies.getLast(),
-                                                    replyLatencies.getLast()));
+                                                    maxWriteLatencies.getLast(),
+                                                    maxReplyLatencies.getLast()));
                     testbed.lab().repair(server, ComponentFault.Component.values());
                     // Restart the node process, which would otherwise wait for a while before it
                     // trusts the repaired component.
-                    testbed.lab().crash(server);
+                    testbed.lab().crashNodeProcess(server);
                     testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
                 }
                 var statistics = client.stats();
@@ -103,7 +103,7 @@ final class ComponentFailureBenchmark {
                     throw new LabException(
                             "a client lost its connection: " + statistics + writer.failure());
                 }
-                wrongReplies = statistics.wrongReplies();
+                wrongReplies = statistics.wrongReplyCount();
             }
             testbed.restartGuest();
             diskLineCounts = writer.verify();
@@ -112,9 +112,9 @@ final class ComponentFailureBenchmark {
                 Metric.of(
                         scenario.description + " -> longest write",
                         "ms",
-                        writeLatencies,
+                        maxWriteLatencies,
                         scenario.targetMillis),
-                Metric.of("... longest wait on a connection held open", "ms", replyLatencies),
+                Metric.of("... longest wait on a connection held open", "ms", maxReplyLatencies),
                 Metric.of(
                         "... replies wrong, lost or twice",
                         "replies",
@@ -132,12 +132,12 @@ final class ComponentFailureBenchmark {
     static List<Metric> measureMirroringOverhead(Benchmark.Plan plan) {
         try (var testbed = LockstepTestbed.start("COMPONENT", plan.progress())) {
             awaitMirror(testbed);
-            var mirroredLatencies = measureWrites(testbed.guestAddress());
+            var mirroredLatencies = measureWriteLatencies(testbed.guestAddress());
             var unmirroredVm =
                     TestVm.of("plain")
                             .withDisk(TestVm.Disk.EPHEMERAL)
                             .withBootTimeout(LockstepTestbed.TIMEOUT);
-            var unmirroredLatencies = measureWrites(testbed.lab().createVm(unmirroredVm).address());
+            var unmirroredLatencies = measureWriteLatencies(testbed.lab().createVm(unmirroredVm).address());
             return List.of(
                     Metric.of("a line written to a mirrored disk", "ms", mirroredLatencies),
                     Metric.of("... to an ephemeral one", "ms", unmirroredLatencies),
@@ -150,7 +150,7 @@ final class ComponentFailureBenchmark {
         }
     }
 
-    private static List<Double> measureWrites(String address) {
+    private static List<Double> measureWriteLatencies(String address) {
         try (var writer = new DiskWriteClient(address)) {
             LockstepTestbed.await("lines", () -> writer.latenciesMillis().size() >= WRITE_COUNT);
             return writer.latenciesMillis();

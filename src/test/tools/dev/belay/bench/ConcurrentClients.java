@@ -60,14 +60,14 @@ final class ConcurrentClients {
                         () -> connections.add(workload.connector().open(guest)));
                 var unassignedConnections = new ConcurrentLinkedQueue<>(connections);
                 var startNanos = System.nanoTime();
-                var deadline = startNanos + duration.toNanos();
+                var deadlineNanos = startNanos + duration.toNanos();
                 var latencies =
                         runOnEachClient(
                                         executor,
                                         duration,
                                         () ->
-                                                measureLatencies(
-                                                        unassignedConnections.remove(), deadline))
+                                                measureLatenciesMillis(
+                                                        unassignedConnections.remove(), deadlineNanos))
                                 .stream()
                                 .flatMap(List::stream)
                                 .toList();
@@ -79,15 +79,15 @@ final class ConcurrentClients {
         }
     }
 
-    private List<Double> measureLatencies(GuestConnection connection, long deadline)
+    private List<Double> measureLatenciesMillis(GuestConnection connection, long deadlineNanos)
             throws IOException, InterruptedException {
         var latencies = new ArrayList<Double>();
-        for (long requestNumber = 1; System.nanoTime() < deadline; requestNumber++) {
-            var sentAt = System.nanoTime();
-            if (!connection.exchange(requestNumber)) {
+        for (long requestNumber = 1; System.nanoTime() < deadlineNanos; requestNumber++) {
+            var sentNanos = System.nanoTime();
+            if (!connection.sendAndCheckReply(requestNumber)) {
                 throw new IOException("unexpected reply");
             }
-            latencies.add((System.nanoTime() - sentAt) / 1e6);
+            latencies.add((System.nanoTime() - sentNanos) / 1e6);
             Thread.sleep(workload.thinkTime());
         }
         return latencies;

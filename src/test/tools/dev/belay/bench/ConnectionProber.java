@@ -15,7 +15,7 @@ import java.util.concurrent.Executors;
  * are {@link System#nanoTime} values.
  */
 final class ConnectionProber implements AutoCloseable {
-    private static final int PORT = 7;
+    private static final int ECHO_PORT = 7;
     private static final int INTERVAL_MILLIS = 10;
     private static final int TIMEOUT_MILLIS = 5_000;
 
@@ -42,7 +42,7 @@ final class ConnectionProber implements AutoCloseable {
      * @param injectionStart when the injection of the fault began
      * @param injectionEnd when the injection was complete
      */
-    OptionalLong recoveryTime(long injectionStart, long injectionEnd) {
+    OptionalLong recoveredAt(long injectionStart, long injectionEnd) {
         var times =
                 replyTimes.stream()
                         .mapToLong(Long::longValue)
@@ -84,7 +84,7 @@ final class ConnectionProber implements AutoCloseable {
 
     private void probe() {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(address, PORT), TIMEOUT_MILLIS);
+            socket.connect(new InetSocketAddress(address, ECHO_PORT), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.getOutputStream().write("hello\n".getBytes(StandardCharsets.US_ASCII));
             if (socket.getInputStream().read() >= 0) {

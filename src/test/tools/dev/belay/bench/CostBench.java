@@ -50,7 +50,7 @@ final class CostBench implements Callable<Integer> {
             defaultValue = "governed,20,100,500,2000",
             description =
                     "Checkpoint intervals in ms, or 'governed' for the adaptive interval (default: ${DEFAULT-VALUE}).")
-    private List<String> intervals = List.of();
+    private List<String> checkpointIntervals = List.of();
 
     @Option(
             names = "--tunnel",
@@ -74,7 +74,7 @@ final class CostBench implements Callable<Integer> {
                             runs, Duration.ofSeconds(seconds), new TimedProgress(System.err));
             spec.commandLine()
                     .getOut()
-                    .println(json ? MetricFormatter.json(costs) : EncryptionCost.table(costs));
+                    .println(json ? MetricFormatter.json(costs) : EncryptionCost.formatTable(costs));
             spec.commandLine().getOut().flush();
             return 0;
         }
@@ -83,12 +83,12 @@ final class CostBench implements Callable<Integer> {
                         new LockstepCost.Plan(
                                 runs,
                                 Duration.ofSeconds(seconds),
-                                intervals.stream().map(this::parseInterval).toList(),
+                                checkpointIntervals.stream().map(this::parseInterval).toList(),
                                 new TimedProgress(System.err)));
         var out = spec.commandLine().getOut();
         out.println(json ? results.json() : results.table());
         out.flush();
-        return results.failures() > 0 ? 1 : 0;
+        return results.failureCount() > 0 ? 1 : 0;
     }
 
     private LockstepCost.Interval parseInterval(String text) {

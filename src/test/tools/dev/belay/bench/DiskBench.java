@@ -76,33 +76,33 @@ final class DiskBench implements Callable<Integer> {
         var progress = new TimedProgress(System.err);
         var out = spec.commandLine().getOut();
         var results = new LinkedHashMap<String, Object>();
-        if (includes("io")) {
+        if (isSelected("io")) {
             var speed = DiskSpeed.measure(directory, runs, progress);
             results.put("io", speed);
-            out.print(json ? "" : speed.table() + "\n\n");
+            out.print(json ? "" : speed.formatTable() + "\n\n");
             out.flush();
         }
-        if (includes("resync")) {
+        if (isSelected("resync")) {
             var resyncTimes = ResyncTime.measure(sizesGib, progress);
             results.put("resync", resyncTimes);
-            out.print(json ? "" : ResyncTime.table(resyncTimes) + "\n\n");
+            out.print(json ? "" : ResyncTime.formatTable(resyncTimes) + "\n\n");
         }
-        if (includes("holes")) {
+        if (isSelected("holes")) {
             var initialSync = InitialSyncTime.measure(progress);
             results.put("holes", initialSync);
             out.print(json ? "" : initialSync.table() + "\n\n");
         }
-        if (includes("heap")) {
-            var heapSamples = ResyncHeap.measure(progress);
+        if (isSelected("heap")) {
+            var heapSamples = ResyncHeapUsage.measure(progress);
             results.put("heap", heapSamples);
-            out.print(json ? "" : ResyncHeap.table(heapSamples));
+            out.print(json ? "" : ResyncHeapUsage.formatTable(heapSamples));
         }
         out.println(json ? Mappers.PLAIN.writeValueAsString(results) : "");
         out.flush();
         return 0;
     }
 
-    private boolean includes(String part) {
+    private boolean isSelected(String part) {
         return selectedPart.isEmpty() || selectedPart.equals(part);
     }
 

@@ -6,7 +6,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -25,7 +25,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.host.QemuSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.runtime.Manifest;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import java.io.IOException;
@@ -110,21 +110,21 @@ final class DiskGraphs implements AutoCloseable {
 
     private Manifest startDaemon(String name, boolean fragmented) throws IOException {
         var spec = VmSpec.of(new VmName(name), 64).withDisks(List.of(DISK));
-        var runRight = new RunRight(spec.name(), EPOCH, new ServerName("alpha"), INCARNATION);
-        var primaryRunRight =
-                new RunRight(spec.name(), new Epoch(1), new ServerName("bravo"), INCARNATION);
+        var replicaId = new ReplicaId(spec.name(), EPOCH, new ServerName("alpha"), INCARNATION);
+        var primaryReplicaId =
+                new ReplicaId(spec.name(), new Epoch(1), new ServerName("bravo"), INCARNATION);
         renewLease();
         Await.result(
                 hypervisor
                         .asHypervisor()
                         .pairs()
                         .prepareSecondary(
-                                runRight,
-                                primaryRunRight,
+                                replicaId,
+                                primaryReplicaId,
                                 PairPurpose.MIRROR,
                                 spec,
                                 DiskHistory.HAS_RUN));
-        fill(file(spec), fragmented);
+        fill(diskFile(spec), fragmented);
         return Manifest.read(ReplicaFiles.of(settings.runDir(), spec.name(), EPOCH).manifest())
                 .orElseThrow();
     }
@@ -158,12 +158,12 @@ final class DiskGraphs implements AutoCloseable {
         }
     }
 
-    private Path file(VmSpec spec) {
+    private Path diskFile(VmSpec spec) {
         return new DiskFiles(settings).file(spec.name(), DISK, EPOCH);
     }
 
-    Path file() {
-        return file(localDaemon.spec());
+    Path localDiskFile() {
+        return diskFile(localDaemon.spec());
     }
 
     /** Maps the label of each configuration to its image argument for qemu-img. */
@@ -171,7 +171,7 @@ final class DiskGraphs implements AutoCloseable {
         var plainFileNode =
                 QmpClient.arguments()
                         .put("driver", "file")
-                        .put("filename", file().toString())
+                        .put("filename", localDiskFile().toString())
                         .put("aio", "io_uring")
                         .put("locking", "off");
         var fastPathNode =
@@ -180,7 +180,7 @@ final class DiskGraphs implements AutoCloseable {
                         new DiskSpec(
                                         "data",
                                         DiskKind.LOCAL,
-                                        Optional.of(file().toString()),
+                                        Optional.of(localDiskFile().toString()),
                                         "raw",
                                         0)
                                 .withFastPath(true));
@@ -197,7 +197,7 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     private ObjectNode blockNode(Manifest daemon, DiskSpec disk) {
-        return QemuCommand.localNode(
+        return QemuCommand.namedLocalCopyNode(
                 daemon.spec().name().value(),
                 settings,
                 EPOCH,
@@ -207,7 +207,7 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     private ObjectNode mirroredBlockNode(DiskSpec disk) {
-        var quorum = PairCommand.quorumNode(0, EPOCH, "");
+        var quorum = PairQemuArguments.quorumNode(0, EPOCH, "");
         quorum.putArray("children")
                 .add(blockNode(localDaemon, disk))
                 .add(blockNode(remoteDaemon, DISK));
@@ -242,7 +242,7 @@ final class DiskGraphs implements AutoCloseable {
     double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
         renewLease();
         long startNanos = System.nanoTime();
-        DiskChecksums.of(file(), useCurrentAlgorithm ? 2 : 1, (_, _) -> {}).close();
+        DiskChecksums.of(localDiskFile(), useCurrentAlgorithm ? 2 : 1, (_, _) -> {}).close();
         return SIZE_MIB * 1e9 / (System.nanoTime() - startNanos);
     }
 

@@ -31,21 +31,21 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
     private static final String SCATTERED_4K_OPTIONS = "-s 4k -S " + 4096 * 40507;
 
     /** The read loads must run first, because the write loads fill the holes in the test file. */
-    private static final List<Load> LOADS =
+    private static final List<Workload> WORKLOADS =
             List.of(
-                    new Load("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
-                    new Load("4K read QD32", SCATTERED_4K_OPTIONS + " -d 32"),
-                    new Load("1M read", "-s 1M -d 4"),
-                    new Load("4K write QD1", SCATTERED_4K_OPTIONS + " -w -d 1"),
-                    new Load("4K write QD32", SCATTERED_4K_OPTIONS + " -w -d 32"),
-                    new Load(
+                    new Workload("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
+                    new Workload("4K read QD32", SCATTERED_4K_OPTIONS + " -d 32"),
+                    new Workload("1M read", "-s 1M -d 4"),
+                    new Workload("4K write QD1", SCATTERED_4K_OPTIONS + " -w -d 1"),
+                    new Workload("4K write QD32", SCATTERED_4K_OPTIONS + " -w -d 32"),
+                    new Workload(
                             "4K write+flush", SCATTERED_4K_OPTIONS + " -w -d 1 --flush-interval 1"),
-                    new Load("1M write", "-w -s 1M -d 4"));
+                    new Workload("1M write", "-w -s 1M -d 4"));
 
     private static final Pattern TIMING_OUTPUT =
             Pattern.compile("completed in (\\S+) seconds.\\s+(\\S+) (\\S+)");
 
-    record Load(String name, String options) {}
+    record Workload(String name, String options) {}
 
     /**
      * The result for one load.
@@ -63,7 +63,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         }
     }
 
-    static DiskSpeed measure(Path directory, int runs, LabOptions.ProgressListener progress)
+    static DiskSpeed measure(Path directory, int roundCount, LabOptions.ProgressListener progress)
             throws IOException {
         var result = new DiskSpeed(new ArrayList<>(), new ArrayList<>());
         for (var fileKind : List.of("fresh", "fragmented")) {
@@ -72,7 +72,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                 var extents =
                         Tool.run(
                                         LockstepTestbed.TIMEOUT,
-                                        List.of("/usr/sbin/filefrag", graphs.file().toString()))
+                                        List.of("/usr/sbin/filefrag", graphs.localDiskFile().toString()))
                                 .output()
                                 .replaceAll(".*: | found", "")
                                 .strip();
@@ -80,9 +80,9 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                         graphs.imageArguments().keySet().stream()
                                 .map(graph -> new Row(fileKind, graph, new ArrayList<>()))
                                 .toList();
-                for (var load : LOADS) {
-                    progress.report(load.name());
-                    measureLoad(graphs, load, runs, rows);
+                for (var workload : WORKLOADS) {
+                    progress.report(workload.name());
+                    measureWorkload(graphs, workload, roundCount, rows);
                 }
                 result.rows.addAll(rows);
                 double md5MibPerSecond = graphs.checksumMibPerSecond(false);
@@ -100,60 +100,60 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         return result;
     }
 
-    private static void measureLoad(DiskGraphs graphs, Load load, int runs, List<Row> rows) {
+    private static void measureWorkload(DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {
         var images = List.copyOf(graphs.imageArguments().values());
-        var startupSamples = images.stream().map(image -> run(graphs, image, load, 1)).toList();
+        var overheadSamples = images.stream().map(image -> run(graphs, image, workload, 1)).toList();
         var previousRound =
                 images.stream()
                         .map(image ->
                                 run(
                                         graphs,
                                         image,
-                                        load,
-                                        load.options().contains("1M")
+                                        workload,
+                                        workload.options().contains("1M")
                                                 ? MIN_REQUESTS
                                                 : 10 * MIN_REQUESTS))
                         .toList();
         var rounds = new ArrayList<List<Sample>>();
-        while (rounds.size() < runs) {
+        while (rounds.size() < roundCount) {
             var round = new ArrayList<Sample>();
-            for (int k = 0; k < images.size(); k++) {
+            for (int i = 0; i < images.size(); i++) {
                 round.add(
                         run(
                                 graphs,
-                                images.get(k),
-                                load,
+                                images.get(i),
+                                workload,
                                 (int)
                                         Math.max(
                                                 MIN_REQUESTS,
-                                                previousRound.get(k).iops()
+                                                previousRound.get(i).iops()
                                                         * TARGET_SECONDS_PER_RUN)));
             }
             rounds.add(round);
             previousRound = round;
         }
         IntStream.range(0, rows.size())
-                .forEach(k ->
-                        rows.get(k)
+                .forEach(i ->
+                        rows.get(i)
                                 .cells()
                                 .add(
                                         new Cell(
-                                                load.name(),
-                                                median(rounds, round -> round.get(k).iops()),
+                                                workload.name(),
+                                                median(rounds, round -> round.get(i).iops()),
                                                 median(
                                                         rounds,
                                                         round ->
-                                                                round.get(k).iops()
+                                                                round.get(i).iops()
                                                                         / round.getFirst().iops()),
                                                 median(
                                                         rounds,
                                                         round ->
                                                                 1e6
-                                                                        * (round.get(k).cpuSeconds()
-                                                                                - startupSamples
-                                                                                        .get(k)
+                                                                        * (round.get(i).cpuSeconds()
+                                                                                - overheadSamples
+                                                                                        .get(i)
                                                                                         .cpuSeconds())
-                                                                        / round.get(k)
+                                                                        / round.get(i)
                                                                                 .requests()))));
     }
 
@@ -161,7 +161,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         return rounds.stream().mapToDouble(value).sorted().toArray()[rounds.size() / 2];
     }
 
-    private static Sample run(DiskGraphs graphs, String image, Load load, int requests) {
+    private static Sample run(DiskGraphs graphs, String image, Workload workload, int requests) {
         graphs.renewLease();
         double initialDaemonCpuSeconds = graphs.daemonCpuSeconds();
         var script = "TIMEFORMAT='%3U %3S'; time \"$0\" bench -t none --pattern 7 -c $1 $2 \"$3\"";
@@ -174,7 +174,7 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                                 script,
                                 DiskGraphs.programFromEnv("QEMU_IMG").toString(),
                                 Integer.toString(requests),
-                                load.options(),
+                                workload.options(),
                                 image));
         var times = TIMING_OUTPUT.matcher(result.output());
         if (!result.isSuccess() || !times.find()) {
@@ -189,9 +189,9 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
                         - initialDaemonCpuSeconds);
     }
 
-    String table() {
+    String formatTable() {
         var header =
-                Stream.concat(Stream.of("FILE", "PATH"), LOADS.stream().map(Load::name)).toList();
+                Stream.concat(Stream.of("FILE", "PATH"), WORKLOADS.stream().map(Workload::name)).toList();
         var lines =
                 rows.stream()
                         .map(row ->

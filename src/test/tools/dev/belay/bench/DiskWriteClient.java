@@ -76,7 +76,7 @@ final class DiskWriteClient implements AutoCloseable {
             while (!closed) {
                 var line = ledger.nextLine();
                 var sentAt = System.nanoTime();
-                ledger.acknowledge(line, Long.parseLong(send(socket, line)));
+                ledger.acknowledge(line, Long.parseLong(request(socket, line)));
                 var latencyNanos = System.nanoTime() - sentAt;
                 maxLatencyNanos.accumulateAndGet(latencyNanos, Math::max);
                 latenciesMillis.add(latencyNanos / 1e6);
@@ -87,7 +87,7 @@ final class DiskWriteClient implements AutoCloseable {
         }
     }
 
-    private static String send(Socket socket, String line) throws IOException {
+    private static String request(Socket socket, String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
         // Creating a buffered reader for each request is safe, because at most one reply is in
         // flight.
@@ -131,7 +131,7 @@ final class DiskWriteClient implements AutoCloseable {
         return failure;
     }
 
-    long acknowledged() {
+    long acknowledgedCount() {
         return ledger.lineCounts().acknowledged();
     }
 
@@ -142,8 +142,8 @@ final class DiskWriteClient implements AutoCloseable {
      */
     LineCounts verify() {
         try (var connection = connect(address)) {
-            var fields = send(connection, "?").split(" ", 2);
-            return ledger.compare(Long.parseLong(fields[0]), fields[1]);
+            var fields = request(connection, "?").split(" ", 2);
+            return ledger.compareWithFile(Long.parseLong(fields[0]), fields[1]);
         } catch (IOException | NumberFormatException e) {
             throw new LabException("cannot query the guest's disk contents: " + e, e);
         }
@@ -162,20 +162,20 @@ final class DiskWriteClient implements AutoCloseable {
         }
 
         synchronized void acknowledge(String line, long lineNumber) {
-            var lineCountError = lineNumber - (linesInFile + 1);
-            addToCounts(1, lineCountError);
+            var excessLines = lineNumber - (linesInFile + 1);
+            addToCounts(1, excessLines);
             linesInFile = lineNumber;
             fileDigest.update(toBytes(line));
             pendingLine = "";
         }
 
-        private void addToCounts(long acknowledged, long lineCountError) {
+        private void addToCounts(long acknowledged, long excessLines) {
             lineCounts =
                     lineCounts.plus(
                             new LineCounts(
                                     acknowledged,
-                                    Math.max(0, -lineCountError),
-                                    Math.max(0, lineCountError)));
+                                    Math.max(0, -excessLines),
+                                    Math.max(0, excessLines)));
         }
 
         synchronized LineCounts lineCounts() {
@@ -186,7 +186,7 @@ final class DiskWriteClient implements AutoCloseable {
          * Compares the ledger with the actual file. An unacknowledged line may or may not be
          * present.
          */
-        synchronized LineCounts compare(long lineCount, String checksum) {
+        synchronized LineCounts compareWithFile(long lineCount, String checksum) {
             var wasIntact = lineCounts.lost() + lineCounts.duplicated() == 0;
             var includesPendingLine = !pendingLine.isEmpty() && lineCount == linesInFile + 1;
             addToCounts(0, includesPendingLine ? 0 : lineCount - linesInFile);

@@ -23,22 +23,22 @@ public final class ElectionStalls {
     /**
      * The measurements for one leader failure.
      *
-     * @param renewal the longest latency of a lease renewal
-     * @param write the longest latency of a write
-     * @param fsync the median fsync latency of the host's disk
-     * @param longestWait the longest wait for a CPU or the disk on the host
-     * @param isHostResponsive whether {@code fsync} and {@code longestWait} were within the limits
+     * @param maxRenewalLatency the longest latency of a lease renewal
+     * @param maxWriteLatency the longest latency of a write
+     * @param medianFsyncLatency the median fsync latency of the host's disk
+     * @param longestHostWait the longest wait for a CPU or the disk on the host
+     * @param isHostResponsive whether {@code medianFsyncLatency} and {@code longestHostWait} were within the limits
      *     that Belay assumes
      */
     public record Stall(
             LeaderFault fault,
-            Duration renewal,
-            Duration write,
-            Duration fsync,
-            Duration longestWait,
+            Duration maxRenewalLatency,
+            Duration maxWriteLatency,
+            Duration medianFsyncLatency,
+            Duration longestHostWait,
             boolean isHostResponsive) {
-        public Duration worst() {
-            return renewal.compareTo(write) > 0 ? renewal : write;
+        public Duration maxLatency() {
+            return maxRenewalLatency.compareTo(maxWriteLatency) > 0 ? maxRenewalLatency : maxWriteLatency;
         }
     }
 
@@ -56,12 +56,12 @@ public final class ElectionStalls {
         var stalls = new ArrayList<Stall>();
         try (var hostMonitor = new HostLatencyMonitor(directory);
                 var lab = new VoterLab(directory, 3, minElectionTimeout, maxElectionTimeout)) {
-            for (int round = 0; round < 2 * rounds; round++) {
+            for (int i = 0; i < 2 * rounds; i++) {
                 stalls.add(
                         measureStall(
                                 lab,
                                 hostMonitor,
-                                round % 2 == 0 ? LeaderFault.KILLED : LeaderFault.SILENT));
+                                i % 2 == 0 ? LeaderFault.KILLED : LeaderFault.SILENT));
             }
             return new Report(stalls, lab.recentLogLines());
         }
@@ -86,7 +86,7 @@ public final class ElectionStalls {
                 fault,
                 maxLatency(lab, leader, "renewed", startNanos, endNanos),
                 maxLatency(lab, leader, "wrote", startNanos, endNanos),
-                hostLatency.fsync(),
+                hostLatency.medianFsync(),
                 hostLatency.longestWait(),
                 hostLatency.isWithinLimits());
     }
@@ -98,21 +98,21 @@ public final class ElectionStalls {
                         .filter(request -> !request.voter().equals(failedLeader))
                         .filter(request -> request.operation().equals(operation))
                         .filter(request ->
-                                request.sentAt() + request.latency() > startNanos
-                                        && request.sentAt() < endNanos)
+                                request.sentAtNanos() + request.latencyNanos() > startNanos
+                                        && request.sentAtNanos() < endNanos)
                         .toList();
         for (var voter : lab.voterNames()) {
             if (!voter.equals(failedLeader)
                     && requestsDuringFault.stream()
                             .noneMatch(request ->
                                     request.voter().equals(voter)
-                                            && request.sentAt() > startNanos)) {
+                                            && request.sentAtNanos() > startNanos)) {
                 // This voter has not completed any new request since the fault began.
                 return FAULT_DURATION;
             }
         }
         return requestsDuringFault.stream()
-                .map(request -> Duration.ofNanos(request.latency()))
+                .map(request -> Duration.ofNanos(request.latencyNanos()))
                 .max(Duration::compareTo)
                 .orElse(FAULT_DURATION);
     }
@@ -137,10 +137,10 @@ public final class ElectionStalls {
                     Locale.ROOT,
                     "%-7s %10d %9d %14.1f %16d%n",
                     stall.fault().name().toLowerCase(Locale.ROOT),
-                    stall.renewal().toMillis(),
-                    stall.write().toMillis(),
-                    stall.fsync().toNanos() / 1e6,
-                    stall.longestWait().toMillis());
+                    stall.maxRenewalLatency().toMillis(),
+                    stall.maxWriteLatency().toMillis(),
+                    stall.medianFsyncLatency().toNanos() / 1e6,
+                    stall.longestHostWait().toMillis());
         }
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import dev.belay.bench.GuestLoadGenerator.Output;
+import dev.belay.bench.GuestLoadGenerator.ReplyKind;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
 import java.time.Duration;
@@ -17,7 +17,7 @@ final class EncryptionCost {
     private static final double NANOS_PER_MILLI = 1e6;
 
     private final LockstepTestbed testbed;
-    private final Duration duration;
+    private final Duration sampleTime;
     private final LabOptions.ProgressListener progress;
 
     /**
@@ -35,15 +35,15 @@ final class EncryptionCost {
             List<Double> failoverStalls) {}
 
     private EncryptionCost(
-            LockstepTestbed testbed, Duration duration, LabOptions.ProgressListener progress) {
+            LockstepTestbed testbed, Duration sampleTime, LabOptions.ProgressListener progress) {
         this.testbed = testbed;
-        this.duration = duration;
+        this.sampleTime = sampleTime;
         this.progress = progress;
     }
 
-    static List<Metric> measure(int runs, Duration duration, LabOptions.ProgressListener progress) {
+    static List<Metric> measure(int runs, Duration sampleTime, LabOptions.ProgressListener progress) {
         try (var testbed = LockstepTestbed.start("RESTART", progress)) {
-            var benchmark = new EncryptionCost(testbed, duration, progress);
+            var benchmark = new EncryptionCost(testbed, sampleTime, progress);
             var plaintext = benchmark.measurePhase("unencrypted", runs);
             progress.report("encrypting");
             testbed.lab().post(ENCRYPTION_PATH);
@@ -73,7 +73,7 @@ final class EncryptionCost {
      * Formats each pair of metrics with its ratio. The list must alternate between unencrypted and
      * encrypted results.
      */
-    static String table(List<Metric> metrics) {
+    static String formatTable(List<Metric> metrics) {
         var text = new StringBuilder("unencrypted : encrypted (ratio)");
         for (int i = 0; i + 1 < metrics.size(); i += 2) {
             text.append(
@@ -96,9 +96,9 @@ final class EncryptionCost {
             RestartTestbed.sleep(SETTLE_TIME);
             progress.report(label + ": checkpoints");
             var initialTotals = CheckpointTotals.read(testbed);
-            GuestLoadGenerator.measureLatencies(testbed.guestAddress(), Output.DIVERGING, duration);
+            GuestLoadGenerator.measureLatenciesMillis(testbed.guestAddress(), ReplyKind.DIVERGING, sampleTime);
             costs.checkpointPauses()
-                    .add(CheckpointTotals.since(initialTotals, testbed).averagePauseMillis());
+                    .add(CheckpointTotals.readSince(initialTotals, testbed).averagePauseMillis());
             progress.report(label + ": power cut");
             costs.failoverStalls().add(measureFailoverStall());
             testbed.leaveLockstep();
@@ -114,7 +114,7 @@ final class EncryptionCost {
 
     private List<Double> measureWrites() {
         try (var writer = new DiskWriteClient(testbed.guestAddress())) {
-            RestartTestbed.sleep(duration);
+            RestartTestbed.sleep(sampleTime);
             writer.failure()
                     .ifPresent(reason -> {
                         throw new LabException(
@@ -125,21 +125,21 @@ final class EncryptionCost {
     }
 
     private double measureFailoverStall() {
-        var oldPrimary = testbed.primary();
+        var oldPrimary = testbed.primaryServer();
         try (var writer = new DiskWriteClient(testbed.guestAddress())) {
             RestartTestbed.sleep(SETTLE_TIME);
             writer.resetMaxLatency();
-            var killedAt = System.nanoTime();
-            testbed.lab().kill(oldPrimary);
+            var powerCutAtNanos = System.nanoTime();
+            testbed.lab().cutPower(oldPrimary);
             LockstepTestbed.await(
-                    "the other server to take over", () -> !testbed.primary().equals(oldPrimary));
+                    "the other server to take over", () -> !testbed.primaryServer().equals(oldPrimary));
             RestartTestbed.sleep(SETTLE_TIME);
             writer.failure()
                     .ifPresent(reason -> {
                         throw new LabException(
                                 "%.0f ms after the power cut, the client lost its connection: %s"
                                         .formatted(
-                                                (System.nanoTime() - killedAt) / NANOS_PER_MILLI,
+                                                (System.nanoTime() - powerCutAtNanos) / NANOS_PER_MILLI,
                                                 reason));
                     });
             return writer.maxLatencyMillis();

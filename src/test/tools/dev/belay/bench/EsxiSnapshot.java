@@ -48,9 +48,9 @@ public enum EsxiSnapshot {
      * Writes a descriptor for the existing {@code base-flat.vmdk}. Returns the path of a new VM
      * configuration (.vmx) that uses this disk.
      */
-    public static Path writeBaseDescriptor(Path directory, long size) throws IOException {
+    public static Path writeBaseDescriptor(Path directory, long diskBytes) throws IOException {
         return writeDescriptor(
-                directory, "base", "vmfs", "parentCID=ffffffff", size, "base-flat.vmdk");
+                directory, "base", "vmfs", "parentCID=ffffffff", diskBytes, "base-flat.vmdk");
     }
 
     private static Path writeDescriptor(
@@ -58,7 +58,7 @@ public enum EsxiSnapshot {
             String name,
             String createType,
             String parentLines,
-            long size,
+            long diskBytes,
             String dataFileName)
             throws IOException {
         Files.writeString(
@@ -67,7 +67,7 @@ public enum EsxiSnapshot {
                         .formatted(
                                 parentLines,
                                 createType,
-                                size / SECTOR_BYTES,
+                                diskBytes / SECTOR_BYTES,
                                 createType.toUpperCase(Locale.ROOT),
                                 dataFileName));
         return Files.writeString(
@@ -80,13 +80,13 @@ public enum EsxiSnapshot {
      * Writes a snapshot as {@code <type>.vmdk} and {@code <type>-delta.vmdk}. Returns the path of a
      * new VM configuration (.vmx) that uses the snapshot.
      *
-     * @param parent the name of the parent's descriptor, without its extension
+     * @param parentName the name of the parent's descriptor, without its extension
      * @param blocks the new content of each changed block, keyed by disk offset
      */
-    public Path write(Path directory, String parent, long size, Map<Long, byte[]> blocks)
+    public Path write(Path directory, String parentName, long diskBytes, Map<Long, byte[]> blocks)
             throws IOException {
         boolean isSeSparse = this == SE_SPARSE;
-        int tableCount = Math.toIntExact(Math.ceilDiv(size, (long) grainBytes * ENTRIES_PER_TABLE));
+        int tableCount = Math.toIntExact(Math.ceilDiv(diskBytes, (long) grainBytes * ENTRIES_PER_TABLE));
         int tablesOffset =
                 DIRECTORY_OFFSET
                         + Math.ceilDiv(tableCount * entryBytes, SECTOR_BYTES) * SECTOR_BYTES;
@@ -106,7 +106,7 @@ public enum EsxiSnapshot {
             if (isSeSparse) {
                 metadata.putLong(0xcafebabeL)
                         .putLong(0x2_0000_0001L)
-                        .putLong(size / SECTOR_BYTES)
+                        .putLong(diskBytes / SECTOR_BYTES)
                         .putLong(8)
                         .putLong(64);
                 metadata.putLong(80, 1).putLong(SECTOR_BYTES, 0xcafecafeL);
@@ -115,10 +115,10 @@ public enum EsxiSnapshot {
                 metadata.putLong(144, tablesOffset / SECTOR_BYTES)
                         .putLong(192, grainsOffset / SECTOR_BYTES);
             } else {
-                metadata.putInt(0x44574f43).putInt(1).putInt(3).putInt((int) (size / SECTOR_BYTES));
+                metadata.putInt(0x44574f43).putInt(1).putInt(3).putInt((int) (diskBytes / SECTOR_BYTES));
                 metadata.putInt(1).putInt(DIRECTORY_OFFSET / SECTOR_BYTES).putInt(tableCount);
             }
-            long nextBlock = 0;
+            long writtenBlockCount = 0;
             for (var block : blocks.entrySet()) {
                 int grainIndex = (int) (block.getKey() / grainBytes);
                 int tableIndex = grainIndex / ENTRIES_PER_TABLE;
@@ -130,7 +130,7 @@ public enum EsxiSnapshot {
                             tablesOffset + grainIndex * entryBytes,
                             isAllZeros
                                     ? 2L << 60
-                                    : (3L << 60) | ((nextBlock & 0xfff) << 48) | (nextBlock >> 12));
+                                    : (3L << 60) | ((writtenBlockCount & 0xfff) << 48) | (writtenBlockCount >> 12));
                 } else {
                     metadata.putInt(
                             DIRECTORY_OFFSET + tableIndex * entryBytes,
@@ -139,21 +139,21 @@ public enum EsxiSnapshot {
                     for (int k = 0; k < BLOCK_BYTES / grainBytes; k++) {
                         metadata.putInt(
                                 tablesOffset + (grainIndex + k) * entryBytes,
-                                (int) ((grainsOffset + nextBlock * BLOCK_BYTES) / SECTOR_BYTES)
+                                (int) ((grainsOffset + writtenBlockCount * BLOCK_BYTES) / SECTOR_BYTES)
                                         + k);
                     }
                 }
                 file.write(
                         ByteBuffer.wrap(block.getValue()),
-                        grainsOffset + nextBlock++ * BLOCK_BYTES);
+                        grainsOffset + writtenBlockCount++ * BLOCK_BYTES);
             }
         }
         return writeDescriptor(
                 directory,
                 type,
                 type,
-                "parentCID=1\nparentFileNameHint=\"%s.vmdk\"".formatted(parent),
-                size,
+                "parentCID=1\nparentFileNameHint=\"%s.vmdk\"".formatted(parentName),
+                diskBytes,
                 dataFileName);
     }
 
@@ -161,15 +161,15 @@ public enum EsxiSnapshot {
      * Returns about {@code count} changed blocks, in scattered runs of 4 to 128 KiB. Some blocks
      * contain only zeros.
      */
-    public static Map<Long, byte[]> randomChanges(Random random, long size, long count) {
-        var contents = new byte[50][BLOCK_BYTES];
-        Stream.of(contents).skip(2).forEach(random::nextBytes);
+    public static Map<Long, byte[]> randomChanges(Random random, long diskBytes, long count) {
+        var blockPool = new byte[50][BLOCK_BYTES];
+        Stream.of(blockPool).skip(2).forEach(random::nextBytes);
         var blocks = new LinkedHashMap<Long, byte[]>();
         while (blocks.size() < count) {
-            long start = random.nextLong(size / BLOCK_BYTES);
-            long end = Math.min(size / BLOCK_BYTES, start + random.nextInt(1, 33));
+            long start = random.nextLong(diskBytes / BLOCK_BYTES);
+            long end = Math.min(diskBytes / BLOCK_BYTES, start + random.nextInt(1, 33));
             for (long block = start; block < end; block++) {
-                blocks.put(block * BLOCK_BYTES, contents[random.nextInt(contents.length)]);
+                blocks.put(block * BLOCK_BYTES, blockPool[random.nextInt(blockPool.length)]);
             }
         }
         return blocks;

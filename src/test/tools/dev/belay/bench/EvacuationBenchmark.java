@@ -22,8 +22,8 @@ final class EvacuationBenchmark {
     }
 
     private static List<Metric> measure(TestVm.Disk disk, Benchmark.Plan plan) {
-        var evacuationTimes = new ArrayList<Double>();
-        var longestWaits = new ArrayList<Double>();
+        var evacuationTimesMillis = new ArrayList<Double>();
+        var longestWaitsMillis = new ArrayList<Double>();
         long wrongReplies;
         try (var testbed = LockstepTestbed.start("RESTART", disk, plan.progress());
                 var client = new SteadyClient(testbed.guestAddress())) {
@@ -31,7 +31,7 @@ final class EvacuationBenchmark {
                 LockstepTestbed.await(
                         "the VM to be protected",
                         () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
-                var server = testbed.primary();
+                var server = testbed.primaryServer();
                 client.resetLongestWait();
                 var startNanos = System.nanoTime();
                 testbed.lab().post("/api/v1/servers/" + server + "/maintenance");
@@ -44,8 +44,8 @@ final class EvacuationBenchmark {
                                         .path("maintenance")
                                         .path("empty")
                                         .asBoolean());
-                evacuationTimes.add((System.nanoTime() - startNanos) / 1e6);
-                longestWaits.add(client.awaitSettledStats().longestWait().toNanos() / 1e6);
+                evacuationTimesMillis.add((System.nanoTime() - startNanos) / 1e6);
+                longestWaitsMillis.add(client.awaitMoreReplies().longestWait().toNanos() / 1e6);
                 testbed.lab().post("/api/v1/servers/" + server + "/activate");
                 plan.progress()
                         .report(
@@ -54,19 +54,19 @@ final class EvacuationBenchmark {
                                                 run,
                                                 plan.runs(),
                                                 server,
-                                                evacuationTimes.getLast(),
-                                                longestWaits.getLast()));
+                                                evacuationTimesMillis.getLast(),
+                                                longestWaitsMillis.getLast()));
             }
             var statistics = client.stats();
             if (statistics.failure().isPresent()) {
                 throw new LabException("the client lost its connection: " + statistics);
             }
-            wrongReplies = statistics.wrongReplies();
+            wrongReplies = statistics.wrongReplyCount();
         }
         var description = "maintenance, disk " + disk.name().toLowerCase(Locale.ROOT);
         return List.of(
-                Metric.of(description + " -> the server is empty", "ms", evacuationTimes),
-                Metric.of("... longest wait on a connection held open", "ms", longestWaits),
+                Metric.of(description + " -> the server is empty", "ms", evacuationTimesMillis),
+                Metric.of("... longest wait on a connection held open", "ms", longestWaitsMillis),
                 Metric.of(
                         "... replies wrong, lost or twice",
                         "replies",

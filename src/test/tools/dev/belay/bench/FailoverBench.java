@@ -69,7 +69,7 @@ final class FailoverBench implements Callable<Integer> {
                             "write latency with and without mirroring",
                             ComponentFailureBenchmark::measureMirroringOverhead),
                     new Benchmark("maintenance", "server evacuation", EvacuationBenchmark::measure),
-                    new Benchmark("journal", "cluster log write", JournalBench::metrics),
+                    new Benchmark("journal", "cluster log write", JournalBench::measureMetrics),
                     new Benchmark(
                             "load", "two busy cores", HealthyClusterBenchmark::measureUnderLoad));
 

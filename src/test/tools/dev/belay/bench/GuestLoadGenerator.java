@@ -31,7 +31,7 @@ final class GuestLoadGenerator {
      * The kind of reply to request. In lockstep, two replicas of the guest handle each request, and
      * differing replies force a costly checkpoint.
      */
-    enum Output {
+    enum ReplyKind {
         /** The guest echoes the line with its sequence number. */
         IDENTICAL(7),
         /** The reply includes the guest's uptime, which differs between the replicas. */
@@ -39,7 +39,7 @@ final class GuestLoadGenerator {
 
         private final int port;
 
-        Output(int port) {
+        ReplyKind(int port) {
             this.port = port;
         }
     }
@@ -47,38 +47,38 @@ final class GuestLoadGenerator {
     private static final class Connection implements AutoCloseable {
         private final Socket socket = new Socket();
         private final BufferedReader in;
-        private final Output output;
+        private final ReplyKind replyKind;
         private long requestCount;
 
-        Connection(String address, Output output) throws IOException {
-            this.output = output;
-            socket.connect(new InetSocketAddress(address, output.port), TIMEOUT_MILLIS);
+        Connection(String address, ReplyKind replyKind) throws IOException {
+            this.replyKind = replyKind;
+            socket.connect(new InetSocketAddress(address, replyKind.port), TIMEOUT_MILLIS);
             socket.setSoTimeout(TIMEOUT_MILLIS);
             socket.setTcpNoDelay(true);
             in =
                     new BufferedReader(
                             new InputStreamReader(
                                     socket.getInputStream(), StandardCharsets.US_ASCII));
-            if (output == Output.DIVERGING) {
+            if (replyKind == ReplyKind.DIVERGING) {
                 var _ = in.readLine(); // Skip the greeting.
             }
         }
 
-        long roundTripNanos() throws IOException {
+        long measureRoundTripNanos() throws IOException {
             var line = "line " + ++requestCount;
             var startNanos = System.nanoTime();
             socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
             var reply = in.readLine();
-            var elapsed = System.nanoTime() - startNanos;
+            var elapsedNanos = System.nanoTime() - startNanos;
             var isExpected =
                     reply != null
-                            && (output == Output.DIVERGING
+                            && (replyKind == ReplyKind.DIVERGING
                                     ? reply.split(" ").length == 3
                                     : reply.equals(requestCount + " " + line));
             if (!isExpected) {
                 throw new IOException("'" + line + "' got the unexpected reply '" + reply + "'");
             }
-            return elapsed;
+            return elapsedNanos;
         }
 
         @Override
@@ -88,27 +88,27 @@ final class GuestLoadGenerator {
     }
 
     /** Returns the latencies of a single client, in ms. */
-    static List<Double> measureLatencies(String address, Output output, Duration duration) {
+    static List<Double> measureLatenciesMillis(String address, ReplyKind replyKind, Duration duration) {
         var latencies = new ArrayList<Double>();
-        try (var connection = new Connection(address, output)) {
+        try (var connection = new Connection(address, replyKind)) {
             var warmUpEndNanos = System.nanoTime() + WARM_UP.toNanos();
             var endNanos = warmUpEndNanos + duration.toNanos();
             while (System.nanoTime() < endNanos) {
-                var sentAt = System.nanoTime();
-                var nanos = connection.roundTripNanos();
-                if (sentAt >= warmUpEndNanos) {
+                var sentNanos = System.nanoTime();
+                var nanos = connection.measureRoundTripNanos();
+                if (sentNanos >= warmUpEndNanos) {
                     latencies.add(nanos / 1e6);
                 }
                 RestartTestbed.sleep(THINK_TIME);
             }
         } catch (IOException e) {
-            throw requestFailure(output, e);
+            throw requestFailure(replyKind, e);
         }
         return latencies;
     }
 
     /** Returns the combined throughput of concurrent clients that do not pause between requests. */
-    static double measureRepliesPerSecond(String address, Output output, Duration duration) {
+    static double measureRepliesPerSecond(String address, ReplyKind replyKind, Duration duration) {
         var replies = new AtomicLong();
         var endNanos = System.nanoTime() + WARM_UP.plus(duration).toNanos();
         var clients = new ArrayList<Future<?>>();
@@ -116,9 +116,9 @@ final class GuestLoadGenerator {
             for (int i = 0; i < CLIENT_COUNT; i++) {
                 clients.add(
                         executor.submit(() -> {
-                            try (var connection = new Connection(address, output)) {
+                            try (var connection = new Connection(address, replyKind)) {
                                 while (System.nanoTime() < endNanos) {
-                                    connection.roundTripNanos();
+                                    connection.measureRoundTripNanos();
                                     replies.incrementAndGet();
                                 }
                                 return true;
@@ -136,15 +136,15 @@ final class GuestLoadGenerator {
             }
             return rate;
         } catch (ExecutionException e) {
-            throw requestFailure(output, e.getCause() == null ? e : e.getCause());
+            throw requestFailure(replyKind, e.getCause() == null ? e : e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new LabException("interrupted", e);
         }
     }
 
-    private static LabException requestFailure(Output output, Throwable cause) {
+    private static LabException requestFailure(ReplyKind replyKind, Throwable cause) {
         return new LabException(
-                "a request to the guest failed on port " + output.port + ": " + cause);
+                "a request to the guest failed on port " + replyKind.port + ": " + cause);
     }
 }

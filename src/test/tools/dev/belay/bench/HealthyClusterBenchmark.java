@@ -16,7 +16,7 @@ import java.util.List;
 final class HealthyClusterBenchmark {
     private static final Duration SAMPLE_DURATION = Duration.ofSeconds(60);
     private static final Duration SETTLE_TIME = Duration.ofSeconds(15);
-    private static final double TICKS_PER_SECOND = 100;
+    private static final double CPU_TICKS_PER_SECOND = 100;
     private static final int BUSY_LOOP_COUNT = 2;
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(30);
 
@@ -36,10 +36,10 @@ final class HealthyClusterBenchmark {
                     .report("measuring idle nodes for " + SAMPLE_DURATION.toSeconds() + " s");
             var startNanos = System.nanoTime();
             RestartTestbed.sleep(SAMPLE_DURATION);
-            var seconds = (System.nanoTime() - startNanos) / 1e9;
+            var elapsedSeconds = (System.nanoTime() - startNanos) / 1e9;
             for (int i = 0; i < jvmPids.size(); i++) {
                 cpuPercent.add(
-                        100 * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i)) / seconds);
+                        100 * (cpuSeconds(jvmPids.get(i)) - initialCpuSeconds.get(i)) / elapsedSeconds);
                 memoryMib.add(residentMib(jvmPids.get(i)));
             }
         }
@@ -53,15 +53,15 @@ final class HealthyClusterBenchmark {
     }
 
     private static double cpuSeconds(long pid) {
-        var stat = read("/proc/" + pid + "/stat");
+        var stat = readFile("/proc/" + pid + "/stat");
         // Skip the first two fields, because the second (the program name in parentheses) may
         // contain spaces. User time and system time are fields 14 and 15 in proc(5).
         var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
-        return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / TICKS_PER_SECOND;
+        return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / CPU_TICKS_PER_SECOND;
     }
 
     static double residentMib(long pid) {
-        return read("/proc/" + pid + "/status")
+        return readFile("/proc/" + pid + "/status")
                         .lines()
                         .filter(line -> line.startsWith("VmRSS:"))
                         .mapToLong(line -> Long.parseLong(line.replaceAll("\\D", "")))
@@ -70,7 +70,7 @@ final class HealthyClusterBenchmark {
                 / 1024.0;
     }
 
-    private static String read(String file) {
+    private static String readFile(String file) {
         try {
             return Files.readString(Path.of(file));
         } catch (IOException e) {
@@ -86,7 +86,7 @@ final class HealthyClusterBenchmark {
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
             testbed.createVm();
             testbed.awaitStable();
-            var qemu = testbed.qemu();
+            var initialQemu = testbed.qemu();
             var fromOffset = nextEventOffset(testbed.lab());
             var busyLoops = new ArrayList<Process>();
             try {
@@ -117,7 +117,7 @@ final class HealthyClusterBenchmark {
                     Metric.of(
                             "... VMs disturbed meanwhile",
                             "VMs",
-                            List.of(testbed.qemu().equals(qemu) ? 0.0 : 1.0),
+                            List.of(testbed.qemu().equals(initialQemu) ? 0.0 : 1.0),
                             0));
         }
     }

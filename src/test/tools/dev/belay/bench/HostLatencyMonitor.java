@@ -31,12 +31,12 @@ final class HostLatencyMonitor implements AutoCloseable {
     /**
      * The host's latency over a period.
      *
-     * @param fsync the median fsync latency
+     * @param medianFsync the median fsync latency
      * @param longestWait the longest wait for a CPU or the disk
      */
-    record Latency(Duration fsync, Duration longestWait) {
+    record Latency(Duration medianFsync, Duration longestWait) {
         boolean isWithinLimits() {
-            return fsync.compareTo(MAX_MEDIAN_FSYNC) <= 0 && longestWait.compareTo(MAX_WAIT) <= 0;
+            return medianFsync.compareTo(MAX_MEDIAN_FSYNC) <= 0 && longestWait.compareTo(MAX_WAIT) <= 0;
         }
     }
 
@@ -99,14 +99,14 @@ final class HostLatencyMonitor implements AutoCloseable {
             var wholePeriod = Duration.ofNanos(endNanos - startNanos);
             return new Latency(wholePeriod, wholePeriod);
         }
-        var fsyncs = samplesInPeriod.stream().map(Sample::fsyncNanos).sorted().toList();
+        var sortedFsyncNanos = samplesInPeriod.stream().map(Sample::fsyncNanos).sorted().toList();
         long longestWaitNanos =
                 samplesInPeriod.stream()
                         .mapToLong(sample -> Math.max(sample.oversleepNanos(), sample.fsyncNanos()))
                         .max()
                         .orElseThrow();
         return new Latency(
-                Duration.ofNanos(fsyncs.get(fsyncs.size() / 2)),
+                Duration.ofNanos(sortedFsyncNanos.get(sortedFsyncNanos.size() / 2)),
                 Duration.ofNanos(longestWaitNanos));
     }
 

@@ -32,13 +32,13 @@ record IdleVms(Lab lab) {
         return lab.disksDirectory(server).resolve("legs").resolve(vm).resolve("data.raw");
     }
 
-    void awaitProtected(int count) {
-        await(count, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
+    void awaitProtected(int vmCount) {
+        await(vmCount, "be protected", vm -> vm.path("protection").asText().equals("PROTECTED"));
     }
 
-    void awaitUnmirroredOn(String server, int count) {
+    void awaitUnmirroredOn(String server, int vmCount) {
         await(
-                count,
+                vmCount,
                 "run alone on " + server,
                 vm ->
                         vm.path("state").asText().equals("Running")
@@ -46,10 +46,10 @@ record IdleVms(Lab lab) {
                                 && vm.path("secondary").isNull());
     }
 
-    private void await(int count, String description, Predicate<JsonNode> condition) {
-        if (!Await.until(TIMEOUT, POLL_MILLIS, () -> countMatching(condition) == count)) {
+    private void await(int vmCount, String description, Predicate<JsonNode> condition) {
+        if (!Await.until(TIMEOUT, POLL_MILLIS, () -> countMatching(condition) == vmCount)) {
             throw new LabException(
-                    "timed out waiting for %d VMs to %s".formatted(count, description));
+                    "timed out waiting for %d VMs to %s".formatted(vmCount, description));
         }
     }
 

@@ -41,7 +41,7 @@ final class ImportBench implements Callable<Integer> {
     @Option(
             names = "--snapshot",
             description = "Instead, compare a VMware disk that has a snapshot with its base alone")
-    private boolean snapshot;
+    private boolean comparesSnapshot;
 
     @Override
     public Integer call() throws IOException {
@@ -55,13 +55,13 @@ final class ImportBench implements Callable<Integer> {
                             .jvmPid()
                             .orElseThrow();
             var exportDirectory = Files.createDirectories(lab.sharedDirectory().resolve("export"));
-            if (snapshot) {
-                writeRaw(exportDirectory.resolve("base-flat.vmdk"));
+            if (comparesSnapshot) {
+                writeRandomRawDisk(exportDirectory.resolve("base-flat.vmdk"));
                 System.out.println(
                         SnapshotImportBench.run(
                                 exportDirectory,
                                 runs,
-                                (vmx, name) -> timeImport(lab, server, vmx, name)));
+                                (vmx, name) -> measureImportSeconds(lab, server, vmx, name)));
                 return 0;
             }
             System.err.printf("writing a VHDX with %d GiB of data%n", gib);
@@ -70,13 +70,13 @@ final class ImportBench implements Callable<Integer> {
                     Files.writeString(
                             exportDirectory.resolve("1.conf"),
                             "ostype: l26\nmemory: 128\nsata0: %s\n".formatted(vhdx));
-            var baselineOutput = lab.disksDirectory(server).resolve("baseline.raw");
+            var qemuImgOutput = lab.disksDirectory(server).resolve("baseline.raw");
             var rows = new ArrayList<List<String>>();
             for (int run = 1; run <= runs; run++) {
                 System.err.printf("run %d of %d%n", run, runs);
                 // Use a cache mode that flushes at the end, because an import also flushes its
                 // data.
-                double baselineSeconds =
+                double qemuImgSeconds =
                         measureSeconds(() ->
                                 runQemuImg(
                                         "convert",
@@ -85,18 +85,18 @@ final class ImportBench implements Callable<Integer> {
                                         "-O",
                                         "raw",
                                         vhdx.toString(),
-                                        baselineOutput.toString()));
-                Files.delete(baselineOutput);
+                                        qemuImgOutput.toString()));
+                Files.delete(qemuImgOutput);
                 var name = "vm" + run;
                 double memoryBeforeMib = HealthyClusterBenchmark.residentMib(nodePid);
-                double importSeconds = timeImport(lab, server, vmConfig, name);
+                double importSeconds = measureImportSeconds(lab, server, vmConfig, name);
                 double memoryAfterMib = HealthyClusterBenchmark.residentMib(nodePid);
                 rows.add(
                         Stream.of(
                                         (double) run,
-                                        baselineSeconds,
+                                        qemuImgSeconds,
                                         importSeconds,
-                                        importSeconds / baselineSeconds,
+                                        importSeconds / qemuImgSeconds,
                                         memoryBeforeMib,
                                         memoryAfterMib)
                                 .map(ColumnFormatter::formatNumber)
@@ -117,7 +117,7 @@ final class ImportBench implements Callable<Integer> {
         return 0;
     }
 
-    private static double timeImport(Lab lab, String server, Path vmConfig, String name)
+    private static double measureImportSeconds(Lab lab, String server, Path vmConfig, String name)
             throws IOException {
         double seconds = measureSeconds(() -> importVm(lab, server, vmConfig, name));
         lab.delete("/api/v1/vms/" + name + "?force=true");
@@ -125,10 +125,10 @@ final class ImportBench implements Callable<Integer> {
         return seconds;
     }
 
-    private void writeRaw(Path raw) throws IOException {
+    private void writeRandomRawDisk(Path rawDisk) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);
-        try (var out = Files.newOutputStream(raw)) {
+        try (var out = Files.newOutputStream(rawDisk)) {
             for (int k = 0; k < 16 * gib; k++) {
                 out.write(block);
             }
@@ -136,17 +136,17 @@ final class ImportBench implements Callable<Integer> {
     }
 
     private Path writeVhdx(Path directory) throws IOException {
-        var raw = directory.resolve("disk.raw");
-        writeRaw(raw);
+        var rawDisk = directory.resolve("disk.raw");
+        writeRandomRawDisk(rawDisk);
         var vhdx = directory.resolve("disk.vhdx");
-        runQemuImg("convert", "-f", "raw", "-O", "vhdx", raw.toString(), vhdx.toString());
-        Files.delete(raw);
+        runQemuImg("convert", "-f", "raw", "-O", "vhdx", rawDisk.toString(), vhdx.toString());
+        Files.delete(rawDisk);
         return vhdx;
     }
 
     private static void importVm(Lab lab, String server, Path vmConfig, String name) {
         var request =
-                HttpRequest.newBuilder(lab.api(server).resolve("/api/v1/imports"))
+                HttpRequest.newBuilder(lab.apiUri(server).resolve("/api/v1/imports"))
                         .header("Content-Type", "application/json")
                         .POST(
                                 BodyPublishers.ofString(

@@ -1,5 +1,6 @@
 package dev.belay.bench;
 
+import dev.belay.model.WireName;
 import dev.belay.lab.Lab;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions;
@@ -16,7 +17,7 @@ import java.util.Random;
  * Measures how long it takes to copy a disk to a new mirror server. The benchmark compares a fully
  * allocated disk with a sparse disk in which data blocks and holes alternate.
  */
-record InitialSyncTime(double denseSeconds, double holesSeconds) {
+record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double sparseSeconds) {
     private static final int HOLE_COUNT = 200_000;
     private static final int BLOCK_BYTES = 4096;
     private static final long DISK_BYTES = 2L * HOLE_COUNT * BLOCK_BYTES;
@@ -46,7 +47,7 @@ record InitialSyncTime(double denseSeconds, double holesSeconds) {
         lab.post("/api/v1/servers/%s/maintenance".formatted(mirror));
         vms.create(vm, Math.ceilDiv(DISK_BYTES, 1 << 20));
         vms.awaitUnmirroredOn(primary, 1);
-        fill(vms.diskFile(primary, vm), strideBytes);
+        writeBlocks(vms.diskFile(primary, vm), strideBytes);
 
         long startNanos = System.nanoTime();
         lab.post("/api/v1/servers/%s/activate".formatted(mirror));
@@ -64,7 +65,7 @@ record InitialSyncTime(double denseSeconds, double holesSeconds) {
     /**
      * Writes the VM's disk file directly, because creating it from an image would fill the holes.
      */
-    private static void fill(Path disk, int strideBytes) throws IOException {
+    private static void writeBlocks(Path disk, int strideBytes) throws IOException {
         var block = new byte[BLOCK_BYTES];
         new Random(1).nextBytes(block);
         try (var file = FileChannel.open(disk, StandardOpenOption.WRITE)) {
@@ -86,7 +87,7 @@ record InitialSyncTime(double denseSeconds, double holesSeconds) {
                         List.of(
                                 "1.6 GB",
                                 ColumnFormatter.formatNumber(denseSeconds),
-                                ColumnFormatter.formatNumber(holesSeconds),
-                                ColumnFormatter.formatNumber(holesSeconds / denseSeconds))));
+                                ColumnFormatter.formatNumber(sparseSeconds),
+                                ColumnFormatter.formatNumber(sparseSeconds / denseSeconds))));
     }
 }

@@ -60,11 +60,11 @@ public final class JournalBench {
      * @param writes the latencies of sequential writes submitted on a follower
      * @param fsync the latencies of appending the same number of bytes to a file and syncing it
      */
-    public record Report(int voters, int events, Latencies writes, Latencies fsync) {}
+    public record Report(int voterCount, int eventCount, Latencies writes, Latencies fsync) {}
 
     private JournalBench() {}
 
-    static List<Metric> metrics(Benchmark.Plan plan) {
+    static List<Metric> measureMetrics(Benchmark.Plan plan) {
         plan.progress().report("writing %d events sequentially".formatted(MEASURED_EVENTS));
         try {
             var report = run();
@@ -87,13 +87,13 @@ public final class JournalBench {
         try {
             return run(directory);
         } finally {
-            delete(directory);
+            deleteRecursively(directory);
         }
     }
 
     /** Runs the benchmark in the given directory, which must exist. */
     public static Report run(Path directory) throws Exception {
-        var fsync = measureFsync(directory.resolve("fsync"));
+        var fsyncLatencies = measureFsync(directory.resolve("fsync"));
         var addresses = allocateAddresses(List.of("a", "b", "c"));
         var journals = new ArrayList<RaftJournal>();
         try {
@@ -107,7 +107,7 @@ public final class JournalBench {
                     addresses.size(),
                     MEASURED_EVENTS,
                     measureWrites(awaitFollower(journals)),
-                    fsync);
+                    fsyncLatencies);
         } finally {
             journals.forEach(RaftJournal::close);
         }
@@ -236,7 +236,7 @@ public final class JournalBench {
         return Latencies.of(latencies);
     }
 
-    private static void delete(Path directory) throws IOException {
+    private static void deleteRecursively(Path directory) throws IOException {
         try (var paths = Files.walk(directory)) {
             for (var path : paths.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(path);
@@ -249,7 +249,7 @@ public final class JournalBench {
         var report = arguments.length > 0 ? run(Path.of(arguments[0])) : run();
         System.out.printf(
                 "%d sequential events of %d bytes, %d voters%n",
-                report.events(), EVENT_BYTES, report.voters());
+                report.eventCount(), EVENT_BYTES, report.voterCount());
         System.out.println("              median ms    p99 ms  longest ms");
         print("log write", report.writes());
         print("bare fsync", report.fsync());

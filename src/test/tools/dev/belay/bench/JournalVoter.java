@@ -29,7 +29,7 @@ public final class JournalVoter {
 
     private final ServerName name;
     private final RaftJournal journal;
-    private String leader = "";
+    private String lastPrintedLeader = "";
 
     private JournalVoter(ServerName name, RaftJournal journal) {
         this.name = name;
@@ -46,10 +46,10 @@ public final class JournalVoter {
                         .skip(4)
                         .map(voter -> voter.split("=", 2))
                         .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
-        new JournalVoter(new ServerName(arguments[0]), start(arguments, voters)).run();
+        new JournalVoter(new ServerName(arguments[0]), startJournal(arguments, voters)).run();
     }
 
-    private static RaftJournal start(String[] arguments, Map<String, String> voters)
+    private static RaftJournal startJournal(String[] arguments, Map<String, String> voters)
             throws Exception {
         var settings =
                 JournalSettings.of(arguments[0], voters, Path.of(arguments[1]))
@@ -69,7 +69,7 @@ public final class JournalVoter {
         var _ =
                 timer.scheduleAtFixedRate(
                         () -> {
-                            printLeaderChange();
+                            printLeaderIfChanged();
                             printLatency("renewed", journal.renew(name, new Incarnation(1)));
                         },
                         0,
@@ -86,22 +86,22 @@ public final class JournalVoter {
                         TimeUnit.MILLISECONDS);
     }
 
-    private void printLeaderChange() {
+    private void printLeaderIfChanged() {
         var currentLeader = journal.isLeader() ? name.value() : journal.leader().orElse("");
-        if (!currentLeader.equals(leader)) {
-            leader = currentLeader;
+        if (!currentLeader.equals(lastPrintedLeader)) {
+            lastPrintedLeader = currentLeader;
             System.out.println("leader " + System.nanoTime() + " " + currentLeader);
         }
     }
 
     private static CompletionStage<Void> printLatency(String operation, CompletionStage<?> result) {
-        long sentAt = System.nanoTime();
+        long sentAtNanos = System.nanoTime();
         return result.handle((_, failure) -> {
             System.out.printf(
                     "%s %d %d %s%n",
                     operation,
-                    sentAt,
-                    System.nanoTime() - sentAt,
+                    sentAtNanos,
+                    System.nanoTime() - sentAtNanos,
                     failure == null ? "ok" : "failed");
             return null;
         });

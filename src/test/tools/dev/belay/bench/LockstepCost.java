@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import dev.belay.bench.GuestLoadGenerator.Output;
+import dev.belay.bench.GuestLoadGenerator.ReplyKind;
 import dev.belay.bench.LockstepCostReport.Row;
 import dev.belay.bench.LockstepCostReport.Sample;
 import dev.belay.lab.LabException;
@@ -32,17 +32,17 @@ final class LockstepCost {
     /**
      * A checkpoint interval.
      *
-     * @param fixedDelay the interval, or empty if Belay tunes it automatically (labeled "governed")
+     * @param fixedLength the interval, or empty if Belay tunes it automatically (labeled "governed")
      */
-    record Interval(Optional<Duration> fixedDelay) {
+    record Interval(Optional<Duration> fixedLength) {
         String label() {
-            return fixedDelay.map(delay -> delay.toMillis() + " ms").orElse("governed");
+            return fixedLength.map(length -> length.toMillis() + " ms").orElse("governed");
         }
 
         /** Returns settings that pin the interval by making its minimum and maximum equal. */
         private String settings() {
-            return fixedDelay
-                    .map(delay ->
+            return fixedLength
+                    .map(length ->
                             """
 
                             belay.lockstep {
@@ -51,7 +51,7 @@ final class LockstepCost {
                               checkpoint-delay-max = %1$d ms
                             }
                             """
-                                    .formatted(delay.toMillis()))
+                                    .formatted(length.toMillis()))
                     .orElse("");
         }
     }
@@ -91,11 +91,11 @@ final class LockstepCost {
         while (!remainingIntervals.isEmpty()) {
             benchmark.measureUntilFailure(remainingIntervals);
         }
-        benchmark.measureBaseline();
+        benchmark.measureBareQemu();
         return new LockstepCostReport(benchmark.rows, benchmark.failureCount);
     }
 
-    private void measureBaseline() {
+    private void measureBareQemu() {
         plan.progress().report("baseline: bare QEMU");
         var boot =
                 new KernelBoot(
@@ -106,23 +106,23 @@ final class LockstepCost {
             LockstepTestbed.await(
                     "the guest",
                     () ->
-                            !GuestLoadGenerator.measureLatencies(
-                                            BareColo.GUEST_ADDRESS, Output.IDENTICAL, WARM_UP)
+                            !GuestLoadGenerator.measureLatenciesMillis(
+                                            BareColo.GUEST_ADDRESS, ReplyKind.IDENTICAL, WARM_UP)
                                     .isEmpty());
-            var standaloneSamples = new EnumMap<Output, Sample>(Output.class);
-            for (var output : Output.values()) {
+            var standaloneSamples = new EnumMap<ReplyKind, Sample>(ReplyKind.class);
+            for (var replyKind : ReplyKind.values()) {
                 standaloneSamples.put(
-                        output, sample(BareColo.GUEST_ADDRESS, output, plan.duration()));
+                        replyKind, sample(BareColo.GUEST_ADDRESS, replyKind, plan.duration()));
             }
             bareQemu.enterLockstep();
-            for (var output : Output.values()) {
+            for (var replyKind : ReplyKind.values()) {
                 var initialTotals = bareQemu.checkpointTotals();
-                var lockstepSample = sample(BareColo.GUEST_ADDRESS, output, plan.duration());
+                var lockstepSample = sample(BareColo.GUEST_ADDRESS, replyKind, plan.duration());
                 rows.add(
                         new Row(
-                                output,
+                                replyKind,
                                 "bare QEMU, %d ms".formatted(initialTotals.intervalMillis()),
-                                getOrThrow(standaloneSamples, output),
+                                getOrThrow(standaloneSamples, replyKind),
                                 lockstepSample,
                                 bareQemu.checkpointTotals().minus(initialTotals)));
             }
@@ -138,12 +138,12 @@ final class LockstepCost {
      */
     private void measureUntilFailure(List<Interval> remainingIntervals) {
         try (var testbed = LockstepTestbed.start("RESTART", plan.progress())) {
-            var configs = new TreeMap<String, NodeConfig>();
-            for (var output : Output.values()) {
-                sample(testbed.guestAddress(), output, WARM_UP);
+            var configsByServer = new TreeMap<String, NodeConfig>();
+            for (var replyKind : ReplyKind.values()) {
+                sample(testbed.guestAddress(), replyKind, WARM_UP);
             }
             while (!remainingIntervals.isEmpty()) {
-                rows.addAll(measureInterval(testbed, remainingIntervals.getFirst(), configs));
+                rows.addAll(measureInterval(testbed, remainingIntervals.getFirst(), configsByServer));
                 remainingIntervals.removeFirst();
             }
         } catch (IOException | RuntimeException e) {
@@ -157,54 +157,54 @@ final class LockstepCost {
     }
 
     private List<Row> measureInterval(
-            LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs)
+            LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configsByServer)
             throws IOException {
         plan.progress().report("checkpoints: " + interval.label());
-        applyInterval(testbed, interval, configs);
+        applyInterval(testbed, interval, configsByServer);
         testbed.enterLockstep();
         LockstepTestbed.await(
                 "lockstep statistics", () -> testbed.vmJson().path("lockstep").isObject());
         RestartTestbed.sleep(SETTLE_TIME);
-        if (interval.fixedDelay().isEmpty()) {
-            GuestLoadGenerator.measureLatencies(
-                    testbed.guestAddress(), Output.IDENTICAL, TUNING_TIME);
+        if (interval.fixedLength().isEmpty()) {
+            GuestLoadGenerator.measureLatenciesMillis(
+                    testbed.guestAddress(), ReplyKind.IDENTICAL, TUNING_TIME);
         }
-        var lockstepSamples = new EnumMap<Output, Sample>(Output.class);
-        var checkpoints = new EnumMap<Output, CheckpointTotals>(Output.class);
-        for (var output : Output.values()) {
+        var lockstepSamples = new EnumMap<ReplyKind, Sample>(ReplyKind.class);
+        var checkpoints = new EnumMap<ReplyKind, CheckpointTotals>(ReplyKind.class);
+        for (var replyKind : ReplyKind.values()) {
             var initialTotals = CheckpointTotals.read(testbed);
-            lockstepSamples.put(output, sample(testbed.guestAddress(), output, plan.duration()));
-            checkpoints.put(output, CheckpointTotals.since(initialTotals, testbed));
+            lockstepSamples.put(replyKind, sample(testbed.guestAddress(), replyKind, plan.duration()));
+            checkpoints.put(replyKind, CheckpointTotals.readSince(initialTotals, testbed));
         }
         testbed.leaveLockstep();
         RestartTestbed.sleep(SETTLE_TIME);
         var results = new ArrayList<Row>();
-        for (var output : Output.values()) {
+        for (var replyKind : ReplyKind.values()) {
             var row =
                     new Row(
-                            output,
+                            replyKind,
                             interval.label(),
-                            sample(testbed.guestAddress(), output, plan.duration()),
-                            getOrThrow(lockstepSamples, output),
-                            getOrThrow(checkpoints, output));
+                            sample(testbed.guestAddress(), replyKind, plan.duration()),
+                            getOrThrow(lockstepSamples, replyKind),
+                            getOrThrow(checkpoints, replyKind));
             results.add(row);
             plan.progress().report(row.summary());
         }
         return results;
     }
 
-    private static <T> T getOrThrow(Map<Output, T> byOutput, Output output) {
-        var value = byOutput.get(output);
+    private static <T> T getOrThrow(Map<ReplyKind, T> byReplyKind, ReplyKind replyKind) {
+        var value = byReplyKind.get(replyKind);
         if (value == null) {
-            throw new LabException("no measurements for " + output);
+            throw new LabException("no measurements for " + replyKind);
         }
         return value;
     }
 
-    private static Sample sample(String address, Output output, Duration duration) {
+    private static Sample sample(String address, ReplyKind replyKind, Duration duration) {
         return new Sample(
-                GuestLoadGenerator.measureLatencies(address, output, duration),
-                List.of(GuestLoadGenerator.measureRepliesPerSecond(address, output, duration)));
+                GuestLoadGenerator.measureLatenciesMillis(address, replyKind, duration),
+                List.of(GuestLoadGenerator.measureRepliesPerSecond(address, replyKind, duration)));
     }
 
     /**
@@ -212,21 +212,21 @@ final class LockstepCost {
      * settings only at startup.
      */
     private void applyInterval(
-            LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configs)
+            LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configsByServer)
             throws IOException {
-        var server = testbed.primary();
-        var configFile = testbed.lab().config(server);
-        var currentConfig = configs.get(server);
+        var server = testbed.primaryServer();
+        var configFile = testbed.lab().configFile(server);
+        var currentConfig = configsByServer.get(server);
         if (currentConfig == null) {
             currentConfig =
                     new NodeConfig(Files.readString(configFile), new Interval(Optional.empty()));
         }
-        configs.put(server, new NodeConfig(currentConfig.originalText(), interval));
+        configsByServer.put(server, new NodeConfig(currentConfig.originalText(), interval));
         if (currentConfig.interval().equals(interval)) {
             return;
         }
         Files.writeString(configFile, currentConfig.originalText() + interval.settings());
-        testbed.lab().crash(server);
+        testbed.lab().crashNodeProcess(server);
         testbed.lab().awaitReady(LockstepTestbed.TIMEOUT);
     }
 }

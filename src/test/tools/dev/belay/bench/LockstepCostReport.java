@@ -1,6 +1,6 @@
 package dev.belay.bench;
 
-import dev.belay.bench.GuestLoadGenerator.Output;
+import dev.belay.bench.GuestLoadGenerator.ReplyKind;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -12,9 +12,9 @@ import java.util.stream.Stream;
  * Formats the results of {@link LockstepCost} as a table or as JSON. The output labels each result
  * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
  *
- * @param failures the number of checkpoint intervals that could not be measured
+ * @param failureCount the number of checkpoint intervals that could not be measured
  */
-record LockstepCostReport(List<Row> rows, int failures) {
+record LockstepCostReport(List<Row> rows, int failureCount) {
     private static final List<String> HEADER =
             List.of(
                     "OUTPUT",
@@ -29,34 +29,34 @@ record LockstepCostReport(List<Row> rows, int failures) {
     /**
      * Measurements taken by clients.
      *
-     * @param latencies the latency of each reply, in milliseconds
-     * @param perSecond the throughput of each run, in replies per second
+     * @param latenciesMillis the latency of each reply, in milliseconds
+     * @param repliesPerSecond the throughput of each run, in replies per second
      */
-    record Sample(List<Double> latencies, List<Double> perSecond) {
+    record Sample(List<Double> latenciesMillis, List<Double> repliesPerSecond) {
         private Sample merge(Sample other) {
             return new Sample(
-                    concat(latencies, other.latencies), concat(perSecond, other.perSecond));
+                    concat(latenciesMillis, other.latenciesMillis), concat(repliesPerSecond, other.repliesPerSecond));
         }
     }
 
     /** The results for one checkpoint interval and one kind of guest output. */
     record Row(
-            Output output,
+            ReplyKind replyKind,
             String interval,
             Sample standalone,
             Sample lockstep,
             CheckpointTotals checkpoints) {
         private Row merge(Row other) {
             return new Row(
-                    output,
+                    replyKind,
                     interval,
                     standalone.merge(other.standalone),
                     lockstep.merge(other.lockstep),
                     checkpoints.plus(other.checkpoints));
         }
 
-        private String outputLabel() {
-            return output.name().toLowerCase(Locale.ROOT);
+        private String replyKindLabel() {
+            return replyKind.name().toLowerCase(Locale.ROOT);
         }
 
         String summary() {
@@ -64,10 +64,10 @@ record LockstepCostReport(List<Row> rows, int failures) {
         }
 
         private List<String> cells() {
-            var standaloneLatency = latency("RESTART", standalone);
-            var lockstepLatency = latency("SYSTEM", lockstep);
+            var standaloneLatency = latencyMetric("RESTART", standalone);
+            var lockstepLatency = latencyMetric("SYSTEM", lockstep);
             return List.of(
-                    outputLabel(),
+                    replyKindLabel(),
                     interval.equals("governed")
                             ? "governed, %d ms".formatted(checkpoints.intervalMillis())
                             : interval,
@@ -79,29 +79,29 @@ record LockstepCostReport(List<Row> rows, int failures) {
                                     + " ms"
                             : "-",
                     formatComparison(
-                            Metric.median(standalone.perSecond()),
-                            Metric.median(lockstep.perSecond())),
-                    ColumnFormatter.formatNumber(checkpoints.perSecond()),
+                            Metric.median(standalone.repliesPerSecond()),
+                            Metric.median(lockstep.repliesPerSecond())),
+                    ColumnFormatter.formatNumber(checkpoints.checkpointsPerSecond()),
                     ColumnFormatter.formatNumber(checkpoints.averagePauseMillis()) + " ms",
                     checkpoints.formatEarlyCount());
         }
 
-        private Metric latency(String level, Sample sample) {
+        private Metric latencyMetric(String level, Sample sample) {
             return Metric.of(
                     "%s output, checkpoints %s, %s: a reply"
-                            .formatted(outputLabel(), interval, level),
+                            .formatted(replyKindLabel(), interval, level),
                     "ms",
-                    sample.latencies());
+                    sample.latenciesMillis());
         }
 
         private Stream<Metric> metrics() {
             return Stream.of(
-                    latency("RESTART", standalone),
-                    latency("SYSTEM", lockstep),
-                    Metric.of("... RESTART: replies a second", "replies/s", standalone.perSecond()),
-                    Metric.of("... SYSTEM: replies a second", "replies/s", lockstep.perSecond()),
+                    latencyMetric("RESTART", standalone),
+                    latencyMetric("SYSTEM", lockstep),
+                    Metric.of("... RESTART: replies a second", "replies/s", standalone.repliesPerSecond()),
+                    Metric.of("... SYSTEM: replies a second", "replies/s", lockstep.repliesPerSecond()),
                     singleValue(
-                            "... checkpoints a second", "checkpoints/s", checkpoints.perSecond()),
+                            "... checkpoints a second", "checkpoints/s", checkpoints.checkpointsPerSecond()),
                     singleValue(
                             "... their pause, on average", "ms", checkpoints.averagePauseMillis()),
                     singleValue("... of them early", "checkpoints", checkpoints.earlyCount()),
@@ -117,8 +117,8 @@ record LockstepCostReport(List<Row> rows, int failures) {
     LockstepCostReport {
         var merged = new LinkedHashMap<String, Row>();
         rows.stream()
-                .sorted(Comparator.comparing(Row::output))
-                .forEach(row -> merged.merge(row.output() + row.interval(), row, Row::merge));
+                .sorted(Comparator.comparing(Row::replyKind))
+                .forEach(row -> merged.merge(row.replyKind() + row.interval(), row, Row::merge));
         rows = List.copyOf(merged.values());
     }
 

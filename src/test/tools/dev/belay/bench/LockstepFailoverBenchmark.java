@@ -41,7 +41,7 @@ final class LockstepFailoverBenchmark {
     private long replyCount;
     private long wrongReplies;
     private DiskWriteClient.LineCounts diskLineCounts = DiskWriteClient.LineCounts.NONE;
-    private long uncheckedLines;
+    private long unverifiedDiskLines;
 
     /**
      * The durations measured in one failover, in milliseconds. {@link LockstepFault.Targets}
@@ -49,16 +49,16 @@ final class LockstepFailoverBenchmark {
      *
      * @param resync the time to restore lockstep
      * @param resyncStall a client's longest wait while lockstep is restored
-     * @param decisionMillis how long the cluster took to decide on the failover, or empty if the
+     * @param decision how long the cluster took to decide on the failover, or empty if the
      *     deciding node failed too
      */
     private record Run(
             double takeover,
             double newConnection,
-            double openConnection,
+            double existingConnection,
             double resync,
             double resyncStall,
-            OptionalDouble decisionMillis) {}
+            OptionalDouble decision) {}
 
     private LockstepFailoverBenchmark(
             Benchmark.Plan plan, LockstepFault fault, boolean primaryIsLeader) {
@@ -69,14 +69,14 @@ final class LockstepFailoverBenchmark {
 
     /** Measures the normal case, in which the primary's server is not the Raft leader. */
     static Benchmark.Measurement of(LockstepFault fault) {
-        return plan -> new LockstepFailoverBenchmark(plan, fault, false).metrics();
+        return plan -> new LockstepFailoverBenchmark(plan, fault, false).measureAndSummarize();
     }
 
     static Benchmark.Measurement onRaftLeader(LockstepFault fault) {
-        return plan -> new LockstepFailoverBenchmark(plan, fault, true).metrics();
+        return plan -> new LockstepFailoverBenchmark(plan, fault, true).measureAndSummarize();
     }
 
-    private List<Metric> metrics() {
+    private List<Metric> measureAndSummarize() {
         measure();
         if (runs.isEmpty()) {
             throw new LabException("no run succeeded");
@@ -93,8 +93,8 @@ final class LockstepFailoverBenchmark {
                         targets.newConnection()),
                 metric(
                         "... longest wait on a connection held open",
-                        Run::openConnection,
-                        targets.openConnection()),
+                        Run::existingConnection,
+                        targets.existingConnection()),
                 metric(
                         fault.affectsWholeServer()
                                 ? "... its server ready again -> in lockstep again"
@@ -105,17 +105,17 @@ final class LockstepFailoverBenchmark {
                         "... longest wait on it meanwhile",
                         Run::resyncStall,
                         RESYNC_STALL_TARGET_MILLIS),
-                errorCount(
+                errorCountMetric(
                         "replies wrong, lost or twice, of " + replyCount, "replies", wrongReplies),
-                errorCount(
+                errorCountMetric(
                         "acknowledged disk lines lost, of "
                                 + diskLineCounts.acknowledged()
-                                + (uncheckedLines == 0
+                                + (unverifiedDiskLines == 0
                                         ? ""
-                                        : " (not checked: " + uncheckedLines + ")"),
+                                        : " (not checked: " + unverifiedDiskLines + ")"),
                         "lines",
                         diskLineCounts.lost()),
-                errorCount(
+                errorCountMetric(
                         "disk lines that are there twice, of " + diskLineCounts.acknowledged(),
                         "lines",
                         diskLineCounts.duplicated()),
@@ -123,12 +123,12 @@ final class LockstepFailoverBenchmark {
                         "... the arbiter: first sign taken up -> stored, order sent",
                         "ms",
                         runs.stream()
-                                .flatMapToDouble(run -> run.decisionMillis().stream())
+                                .flatMapToDouble(run -> run.decision().stream())
                                 .boxed()
                                 .toList(),
                         2 * Metric.median(fsyncMillis) + 5),
                 Metric.of("... beside it: a bare fsync on this disk", "ms", fsyncMillis),
-                errorCount(
+                errorCountMetric(
                         "runs that failed, of " + (runs.size() + failedRuns), "runs", failedRuns));
     }
 
@@ -136,7 +136,7 @@ final class LockstepFailoverBenchmark {
         return Metric.of(description, "ms", runs.stream().map(value).toList(), target);
     }
 
-    private static Metric errorCount(String description, String unit, long count) {
+    private static Metric errorCountMetric(String description, String unit, long count) {
         return Metric.of("... " + description, unit, List.of((double) count), 0);
     }
 
@@ -187,9 +187,9 @@ final class LockstepFailoverBenchmark {
                 }
             } finally {
                 var statistics = client.stats();
-                replyCount += statistics.replies();
+                replyCount += statistics.replyCount();
                 wrongReplies +=
-                        statistics.wrongReplies() + (statistics.failure().isPresent() ? 1 : 0);
+                        statistics.wrongReplyCount() + (statistics.failure().isPresent() ? 1 : 0);
             }
         }
     }
@@ -205,7 +205,7 @@ final class LockstepFailoverBenchmark {
             plan.progress().report("on the guest's disk: " + lineCounts);
             diskLineCounts = diskLineCounts.plus(lineCounts);
         } catch (LabException e) {
-            uncheckedLines += writer.acknowledged();
+            unverifiedDiskLines += writer.acknowledgedCount();
             plan.progress().report("the guest's disk could not be checked: " + e.getMessage());
         }
     }
@@ -222,15 +222,15 @@ final class LockstepFailoverBenchmark {
         for (int attempt = 0; attempt < MAX_LEADER_ATTEMPTS; attempt++) {
             testbed.awaitLockstep();
             if (primaryIsLeader) {
-                testbed.makePrimaryRaftLeader();
+                testbed.colocatePrimaryAndRaftLeader();
             } else {
                 LockstepTestbed.await(
                         "another node to become the Raft leader",
-                        () -> !testbed.isPrimaryRaftLeader());
+                        () -> !testbed.isRaftLeaderOnPrimary());
             }
             RestartTestbed.sleep(SETTLE_TIME);
-            if (testbed.isInLockstep() && testbed.isPrimaryRaftLeader() == primaryIsLeader) {
-                return testbed.primary();
+            if (testbed.isInLockstep() && testbed.isRaftLeaderOnPrimary() == primaryIsLeader) {
+                return testbed.primaryServer();
             }
         }
         throw new LabException(
@@ -249,16 +249,16 @@ final class LockstepFailoverBenchmark {
                     "replies on new connections", () -> prober.replyCount() > WARM_UP_CONNECTIONS);
             client.resetLongestWait();
             faultTime = fault.inject(testbed, primary);
-            var injectedNanos = System.nanoTime();
-            var startNanos = injectedNanos - Duration.between(faultTime, Instant.now()).toNanos();
+            var injectionDoneNanos = System.nanoTime();
+            var faultNanos = injectionDoneNanos - Duration.between(faultTime, Instant.now()).toNanos();
             LockstepTestbed.await(
                     "a reply on a new connection",
-                    () -> prober.recoveryTime(startNanos, injectedNanos).isPresent());
+                    () -> prober.recoveredAt(faultNanos, injectionDoneNanos).isPresent());
             newConnection =
-                    (prober.recoveryTime(startNanos, injectedNanos).orElseThrow() - startNanos)
+                    (prober.recoveredAt(faultNanos, injectionDoneNanos).orElseThrow() - faultNanos)
                             / 1e6;
         }
-        var openConnection = client.awaitSettledStats().longestWait().toNanos() / 1e6;
+        var existingConnection = client.awaitMoreReplies().longestWait().toNanos() / 1e6;
         LockstepTestbed.await(
                 "the failover report",
                 () ->
@@ -275,7 +275,7 @@ final class LockstepFailoverBenchmark {
         }
         testbed.awaitLockstepOn(report.path("to").asText());
         var resync = millisBetween(resyncStart, Instant.now());
-        var statistics = client.awaitSettledStats();
+        var statistics = client.awaitMoreReplies();
         if (!statistics.isErrorFree()) {
             throw new LabException(
                     "the client lost its connection or got an incorrect reply: " + statistics);
@@ -289,7 +289,7 @@ final class LockstepFailoverBenchmark {
                 new Run(
                         millisBetween(faultTime, servingTime),
                         newConnection,
-                        openConnection,
+                        existingConnection,
                         resync,
                         resyncStall,
                         decisionMillis(report));
@@ -302,8 +302,8 @@ final class LockstepFailoverBenchmark {
      * failover report is too late, because it includes the delay of notifying the cluster.
      */
     private static Instant readServingTime(Lab lab, String newPrimary, Instant since) {
-        try (var logLines = Files.lines(lab.log(newPrimary))) {
-            return NodeLog.findServingTime(logLines, RestartTestbed.VM, since)
+        try (var logLines = Files.lines(lab.logFile(newPrimary))) {
+            return NodeLog.findServingStartTime(logLines, RestartTestbed.VM_NAME, since)
                     .orElseThrow(() ->
                             new LabException(
                                     newPrimary
@@ -328,7 +328,7 @@ final class LockstepFailoverBenchmark {
                                         primary,
                                         run.takeover(),
                                         run.newConnection(),
-                                        run.openConnection(),
+                                        run.existingConnection(),
                                         run.resync(),
                                         run.resyncStall()));
         for (var step : report.path("steps")) {

@@ -29,7 +29,7 @@ enum LockstepFault {
     POWER_CUT("power of the primary's server cut", Targets.DETECTED_BY_TIMEOUT) {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
-            return testbed.lab().kill(primary);
+            return testbed.lab().cutPower(primary);
         }
     },
     /** The server is cut off from the cluster network, but keeps running the VM. */
@@ -37,13 +37,13 @@ enum LockstepFault {
         @Override
         Instant inject(LockstepTestbed testbed, String primary) {
             var faultTime = Instant.now();
-            testbed.lab().cut(primary, Lab.Direction.BOTH);
+            testbed.lab().cutNetwork(primary, Lab.Direction.BOTH);
             return faultTime;
         }
 
         @Override
         void recover(Lab lab, String server) {
-            lab.heal(server);
+            lab.healNetwork(server);
             super.recover(lab, server);
         }
     },
@@ -68,13 +68,13 @@ enum LockstepFault {
      *
      * @param takeover the median time until the secondary serves clients
      * @param newConnection the median time until a new connection gets a reply
-     * @param openConnection the median of each run's longest wait on an existing connection
+     * @param existingConnection the median of each run's longest wait on an existing connection
      * @param takeoverP99 the 99th percentile of the takeover time
      */
     record Targets(
             double takeover,
             double newConnection,
-            double openConnection,
+            double existingConnection,
             OptionalDouble takeoverP99) {
         /**
          * The targets for faults that close connections, so that no timeout is needed to detect
@@ -90,7 +90,7 @@ enum LockstepFault {
             return new Targets(
                     takeover + extraMillis,
                     newConnection + extraMillis,
-                    openConnection + extraMillis,
+                    existingConnection + extraMillis,
                     OptionalDouble.empty());
         }
     }

@@ -17,7 +17,7 @@ final class LockstepTestbed implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(120);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
     private static final int MAX_LEADER_ATTEMPTS = 6;
-    private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM;
+    private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM_NAME;
 
     private final Lab lab;
     private final String guestAddress;
@@ -38,24 +38,24 @@ final class LockstepTestbed implements AutoCloseable {
     static LockstepTestbed start(
             String level, TestVm.Disk disk, LabOptions.ProgressListener progress) {
         progress.report("starting a lab and a VM with disk kind " + disk);
-        var vm =
-                TestVm.of(RestartTestbed.VM)
+        var vmSetup =
+                TestVm.of(RestartTestbed.VM_NAME)
                         .withLevel(level)
                         .withDisk(disk)
                         .withBootTimeout(TIMEOUT);
-        return start(lab -> lab.createVm(vm).address());
+        return startWithCustomVm(lab -> lab.createVm(vmSetup).address());
     }
 
     /**
      * Starts a cluster with a custom VM.
      *
-     * @param vm a function that creates a VM named {@link RestartTestbed#VM} and returns its IP
+     * @param vmSetup a function that creates a VM named {@link RestartTestbed#VM_NAME} and returns its IP
      *     address
      */
-    static LockstepTestbed start(Function<Lab, String> vm) {
+    static LockstepTestbed startWithCustomVm(Function<Lab, String> vmSetup) {
         var lab = Lab.up(RestartTestbed.options());
         try {
-            return new LockstepTestbed(lab, vm.apply(lab));
+            return new LockstepTestbed(lab, vmSetup.apply(lab));
         } catch (RuntimeException e) {
             lab.down();
             throw e;
@@ -79,7 +79,7 @@ final class LockstepTestbed implements AutoCloseable {
         return lab.get(VM_PATH).orElseThrow(() -> new LabException("the VM no longer exists"));
     }
 
-    String primary() {
+    String primaryServer() {
         return vmJson().path("primary").asText();
     }
 
@@ -93,7 +93,7 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     long qemuPid(String server) {
-        return lab.qemus(RestartTestbed.VM).stream()
+        return lab.qemus(RestartTestbed.VM_NAME).stream()
                 .filter(qemu -> qemu.node().equals(server))
                 .findFirst()
                 .orElseThrow(() -> new LabException(server + " has no QEMU process for the VM"))
@@ -122,11 +122,11 @@ final class LockstepTestbed implements AutoCloseable {
                 });
     }
 
-    boolean isPrimaryRaftLeader() {
-        return leader().equals(primary());
+    boolean isRaftLeaderOnPrimary() {
+        return raftLeader().equals(primaryServer());
     }
 
-    private String leader() {
+    private String raftLeader() {
         return lab.get("/api/v1/health/ready").orElseThrow().path("journalLeader").asText();
     }
 
@@ -134,18 +134,18 @@ final class LockstepTestbed implements AutoCloseable {
      * Makes the VM's primary server the Raft leader. The server keeps that role for at least ten
      * seconds before Belay moves it to another node.
      */
-    void makePrimaryRaftLeader() {
-        for (int attempts = 0; !isPrimaryRaftLeader(); attempts++) {
+    void colocatePrimaryAndRaftLeader() {
+        for (int attempts = 0; !isRaftLeaderOnPrimary(); attempts++) {
             if (attempts == MAX_LEADER_ATTEMPTS) {
-                throw new LabException(primary() + " did not become the Raft leader");
+                throw new LabException(primaryServer() + " did not become the Raft leader");
             }
-            await("a Raft leader", () -> lab.nodes().contains(leader()));
-            var leader = leader();
+            await("a Raft leader", () -> lab.nodes().contains(raftLeader()));
+            var leader = raftLeader();
             if (lab.servers().contains(leader)) {
                 switchOver();
             } else {
-                lab.crash(leader);
-                await("a new leader", () -> lab.servers().contains(leader()));
+                lab.crashNodeProcess(leader);
+                await("a new leader", () -> lab.servers().contains(raftLeader()));
                 lab.awaitReady(leader, TIMEOUT);
             }
             awaitLockstep();
@@ -153,9 +153,9 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     private void switchOver() {
-        var oldPrimary = primary();
+        var oldPrimary = primaryServer();
         lab.post(VM_PATH + "/switchover");
-        await("the other server to take over", () -> !primary().equals(oldPrimary));
+        await("the other server to take over", () -> !primaryServer().equals(oldPrimary));
     }
 
     void enterLockstep() {
@@ -171,7 +171,7 @@ final class LockstepTestbed implements AutoCloseable {
                 () ->
                         vmJson().path("state").asText().equals("Running")
                                 && vmJson().path("secondary").isTextual()
-                                && lab.qemus(RestartTestbed.VM).size() == 1);
+                                && lab.qemus(RestartTestbed.VM_NAME).size() == 1);
     }
 
     /** Leaves lockstep and power-cycles the guest, so that it rereads its disk. */
@@ -196,7 +196,7 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     static void await(String description, BooleanSupplier condition) {
-        var deadline = System.nanoTime() + TIMEOUT.toNanos();
+        var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
         var lastError = "";
         while (true) {
             try {
@@ -207,7 +207,7 @@ final class LockstepTestbed implements AutoCloseable {
                 // The API is temporarily unavailable, so keep polling.
                 lastError = "; last error: " + e.getMessage();
             }
-            if (System.nanoTime() > deadline) {
+            if (System.nanoTime() > deadlineNanos) {
                 throw new LabException(
                         "timed out waiting for "
                                 + description

@@ -22,7 +22,7 @@ final class NodeLog {
      * Returns when this node took over the VM and began to serve its clients. Log lines before
      * {@code since} are ignored.
      */
-    static Optional<Instant> findServingTime(Stream<String> lines, String vm, Instant since) {
+    static Optional<Instant> findServingStartTime(Stream<String> lines, String vm, Instant since) {
         return lines.map(SERVING_LINE::matcher)
                 .filter(matcher -> matcher.matches() && matcher.group(2).equals(vm))
                 .map(matcher -> LocalDateTime.parse(matcher.group(1)))

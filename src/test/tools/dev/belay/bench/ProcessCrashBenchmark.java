@@ -59,14 +59,14 @@ final class ProcessCrashBenchmark {
                 testbed.awaitStable();
                 var qemu = testbed.qemu();
                 var epoch = testbed.epoch();
-                var killedAt = System.nanoTime();
-                testbed.lab().crash(qemu.node());
+                var killedAtNanos = System.nanoTime();
+                testbed.lab().crashNodeProcess(qemu.node());
                 testbed.lab().awaitReady(qemu.node(), Duration.ofSeconds(60));
-                readyMillis.add((System.nanoTime() - killedAt) / 1e6);
-                var remaining = OBSERVATION_TIME.minusNanos(System.nanoTime() - killedAt);
+                readyMillis.add((System.nanoTime() - killedAtNanos) / 1e6);
+                var remaining = OBSERVATION_TIME.minusNanos(System.nanoTime() - killedAtNanos);
                 RestartTestbed.sleep(remaining.isNegative() ? Duration.ZERO : remaining);
                 var isUndisturbed =
-                        testbed.lab().qemus(RestartTestbed.VM).equals(List.of(qemu))
+                        testbed.lab().qemus(RestartTestbed.VM_NAME).equals(List.of(qemu))
                                 && testbed.epoch() == epoch;
                 disturbedCount += isUndisturbed ? 0 : 1;
                 plan.progress()

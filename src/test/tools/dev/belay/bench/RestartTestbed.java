@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  * nodes.
  */
 final class RestartTestbed implements AutoCloseable {
-    static final String VM = "bench";
+    static final String VM_NAME = "bench";
     private static final String LAB_NAME = "bench";
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
@@ -67,29 +67,29 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     void createVm() {
-        lab.createVm(TestVm.of(VM).withoutGuest());
+        lab.createVm(TestVm.of(VM_NAME).withoutGuest());
         awaitRunning();
     }
 
     void deleteVm() {
-        lab.delete("/api/v1/vms/" + VM + "?force=true");
-        await("the VM to be deleted", () -> vm().isEmpty() && lab.qemus(VM).isEmpty());
+        lab.delete("/api/v1/vms/" + VM_NAME + "?force=true");
+        await("the VM to be deleted", () -> vmJson().isEmpty() && lab.qemus(VM_NAME).isEmpty());
     }
 
-    Optional<JsonNode> vm() {
-        return lab.get("/api/v1/vms/" + VM);
+    Optional<JsonNode> vmJson() {
+        return lab.get("/api/v1/vms/" + VM_NAME);
     }
 
     long epoch() {
-        return vm().orElseThrow().path("epoch").asLong();
+        return vmJson().orElseThrow().path("epoch").asLong();
     }
 
     private void awaitRunning() {
         await(
                 "the VM to run",
                 () ->
-                        vm().filter(vm -> vm.path("state").asText().equals("Running")).isPresent()
-                                && lab.qemus(VM).size() == 1);
+                        vmJson().filter(vm -> vm.path("state").asText().equals("Running")).isPresent()
+                                && lab.qemus(VM_NAME).size() == 1);
     }
 
     /** Waits until the cluster and the VM have fully recovered. */
@@ -101,7 +101,7 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     Lab.Qemu qemu() {
-        var processes = lab.qemus(VM);
+        var processes = lab.qemus(VM_NAME);
         if (processes.size() != 1) {
             throw new LabException("the VM must have exactly one QEMU process, found " + processes);
         }
@@ -114,7 +114,7 @@ final class RestartTestbed implements AutoCloseable {
                 awaitValue(
                         "a new QEMU process",
                         () ->
-                                lab.qemus(VM).stream()
+                                lab.qemus(VM_NAME).stream()
                                         .filter(qemu -> !qemu.equals(oldQemu))
                                         .map(Lab.Qemu::startedAt)
                                         .findFirst());
@@ -142,7 +142,7 @@ final class RestartTestbed implements AutoCloseable {
     }
 
     private void crashAndAwaitRecovery(String node) {
-        lab.crash(node);
+        lab.crashNodeProcess(node);
         await("a new node process on " + node, () -> isReady(node));
         awaitStable();
     }

@@ -43,24 +43,24 @@ final class RestoreBench implements Callable<Integer> {
     public Integer call() throws IOException {
         try (var lab = Lab.up(LabOptions.of("restorebench", 2, 1).boundToThisProcess())) {
             var diskCopyDirectory = lab.disksDirectory(lab.servers().getFirst()).resolve("legs");
-            var target = Files.createDirectories(lab.sharedDirectory().resolve("backups"));
+            var backupRoot = Files.createDirectories(lab.sharedDirectory().resolve("backups"));
             // Prevent mirroring, which would compete for the same physical disk.
             runBelay(lab, "server", "maintenance", lab.servers().getLast());
-            var spec =
+            var specFile =
                     Files.writeString(
                             lab.sharedDirectory().resolve("source.yaml"),
                             "{name: source, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: %d}]}"
                                     .formatted(gib * 1024));
-            runBelay(lab, "vm", "create", "-f", spec.toString(), "--wait");
+            runBelay(lab, "vm", "create", "-f", specFile.toString(), "--wait");
             runBelay(lab, "vm", "stop", "source", "--kill", "--wait");
             var disk = diskCopyDirectory.resolve("source/root.raw");
             System.err.println("backing up 1 GiB of data");
-            fill(disk);
-            Runnable backUp =
-                    () -> runBelay(lab, "vm", "backup", "source", "--to", target.toString());
-            double fullSeconds = ImportBench.measureSeconds(backUp);
-            var backup = BackupDirectory.listIn(target).getFirst().path();
-            double incrementalSeconds = ImportBench.measureSeconds(backUp);
+            writeFirstGib(disk);
+            Runnable runBackup =
+                    () -> runBelay(lab, "vm", "backup", "source", "--to", backupRoot.toString());
+            double fullSeconds = ImportBench.measureSeconds(runBackup);
+            var backup = BackupDirectory.listIn(backupRoot).getFirst().path();
+            double incrementalSeconds = ImportBench.measureSeconds(runBackup);
             System.out.printf(
                     "1 GiB of data: full backup: %s s, increment without changes: %s s%n",
                     ColumnFormatter.formatNumber(fullSeconds),
@@ -70,7 +70,7 @@ final class RestoreBench implements Callable<Integer> {
             Files.delete(disk);
             var rows = new ArrayList<List<String>>();
             for (int run = 1; run <= runs; run++) {
-                rows.add(compareRestoreWithBaseline(lab, backup, diskCopyDirectory, run));
+                rows.add(compareRestoreWithQemuImg(lab, backup, diskCopyDirectory, run));
             }
             System.out.println(
                     ColumnFormatter.formatTable(
@@ -79,13 +79,13 @@ final class RestoreBench implements Callable<Integer> {
         return 0;
     }
 
-    private static List<String> compareRestoreWithBaseline(
+    private static List<String> compareRestoreWithQemuImg(
             Lab lab, Path backup, Path diskCopyDirectory, int run) throws IOException {
         var image = backup.resolve("root.qcow2");
-        var baselineOutput = diskCopyDirectory.resolveSibling("baseline.raw");
+        var qemuImgOutput = diskCopyDirectory.resolveSibling("baseline.raw");
         evictFromPageCache(image);
         // Use a cache mode that flushes at the end, because a restore also flushes its data.
-        double baselineSeconds =
+        double qemuImgSeconds =
                 ImportBench.measureSeconds(() ->
                         ImportBench.runQemuImg(
                                 "convert",
@@ -94,8 +94,8 @@ final class RestoreBench implements Callable<Integer> {
                                 "-O",
                                 "raw",
                                 image.toString(),
-                                baselineOutput.toString()));
-        Files.delete(baselineOutput);
+                                qemuImgOutput.toString()));
+        Files.delete(qemuImgOutput);
         var name = "copy" + run;
         evictFromPageCache(image);
         double restoreSeconds =
@@ -105,9 +105,9 @@ final class RestoreBench implements Callable<Integer> {
         Files.delete(diskCopyDirectory.resolve(name + "/root.raw"));
         return Stream.of(
                         (double) run,
-                        baselineSeconds,
+                        qemuImgSeconds,
                         restoreSeconds,
-                        restoreSeconds / baselineSeconds)
+                        restoreSeconds / qemuImgSeconds)
                 .map(ColumnFormatter::formatNumber)
                 .toList();
     }
@@ -145,7 +145,7 @@ final class RestoreBench implements Callable<Integer> {
     }
 
     /** Writes 1 GiB of data that compresses to half its size. */
-    private static void fill(Path disk) throws IOException {
+    private static void writeFirstGib(Path disk) throws IOException {
         var block = new byte[64 << 20];
         new Random(1).nextBytes(block);
         for (int pageOffset = 0; pageOffset < block.length; pageOffset += PAGE_BYTES) {
@@ -159,7 +159,7 @@ final class RestoreBench implements Callable<Integer> {
     }
 
     private static void evictFromPageCache(Path file) {
-        run(List.of("dd", "if=" + file, "iflag=nocache", "count=0"));
+        runCommand(List.of("dd", "if=" + file, "iflag=nocache", "count=0"));
     }
 
     private static void runBelay(Lab lab, String... args) {
@@ -171,10 +171,10 @@ final class RestoreBench implements Callable<Integer> {
                                 System.getProperty("belay.root") + "/belay"));
         command.addAll(List.of(args));
         command.addAll(List.of("--lab", lab.name()));
-        run(command);
+        runCommand(command);
     }
 
-    private static void run(List<String> command) {
+    private static void runCommand(List<String> command) {
         var result = Tool.run(TIMEOUT, command);
         if (!result.isSuccess()) {
             throw new LabException(String.join(" ", command) + " failed: " + result.errorMessage());

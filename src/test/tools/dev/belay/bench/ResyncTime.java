@@ -31,7 +31,7 @@ import java.util.Random;
  * @param syncSeconds the part of that time spent syncing disks
  */
 record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
-    private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM;
+    private static final String VM_PATH = "/api/v1/vms/" + RestartTestbed.VM_NAME;
     private static final Duration TIMEOUT = Duration.ofMinutes(30);
 
     static List<ResyncTime> measure(List<Integer> sizesGib, LabOptions.ProgressListener progress)
@@ -40,12 +40,12 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         for (int gib : sizesGib) {
             progress.report("starting a lab and a VM with %d GiB of data".formatted(gib));
             try (var testbed =
-                    LockstepTestbed.start(lab ->
-                            lab.createVm(RestartTestbed.VM, address -> spec(address, gib))
+                    LockstepTestbed.startWithCustomVm(lab ->
+                            lab.createVm(RestartTestbed.VM_NAME, address -> spec(address, gib))
                                     .address())) {
                 awaitProtected(testbed);
                 testbed.lab().awaitGuest(testbed.guestAddress(), LockstepTestbed.TIMEOUT);
-                fill(testbed, gib);
+                fillBothDiskCopies(testbed, gib);
                 for (var role : List.of("secondary", "primary")) {
                     progress.report("cutting power to the " + role);
                     times.add(measurePowerCut(testbed, role, gib));
@@ -59,7 +59,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         var spec =
                 Mappers.PLAIN
                         .createObjectNode()
-                        .put("name", RestartTestbed.VM)
+                        .put("name", RestartTestbed.VM_NAME)
                         .put("memoryMiB", 128)
                         .put("kernel", System.getenv("BELAY_GUEST_KERNEL"))
                         .put("initrd", System.getenv("BELAY_GUEST_INITRD"))
@@ -78,23 +78,23 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
      * Fills the disk files on both servers directly, because writing through an emulated guest
      * would take far longer.
      */
-    private static void fill(LockstepTestbed testbed, int gib) throws IOException {
+    private static void fillBothDiskCopies(LockstepTestbed testbed, int gib) throws IOException {
         var bytes = new byte[4 << 20];
         new Random(1).nextBytes(bytes);
         var block =
                 ByteBuffer.allocateDirect(bytes.length + 4096).alignedSlice(4096).put(bytes).flip();
         var servers = testbed.lab().servers();
         Await.runConcurrently(
-                () -> fill(testbed.lab().disksDirectory(servers.getFirst()), gib, block),
-                () -> fill(testbed.lab().disksDirectory(servers.getLast()), gib, block));
+                () -> fillDiskCopy(testbed.lab().disksDirectory(servers.getFirst()), gib, block),
+                () -> fillDiskCopy(testbed.lab().disksDirectory(servers.getLast()), gib, block));
         Tool.run(TIMEOUT, List.of("sync"));
         awaitProtected(testbed);
     }
 
-    private static void fill(Path disks, int gib, ByteBuffer block) throws IOException {
+    private static void fillDiskCopy(Path disksDir, int gib, ByteBuffer block) throws IOException {
         try (var file =
                 FileChannel.open(
-                        disks.resolve("legs/" + RestartTestbed.VM + "/data.raw"),
+                        disksDir.resolve("legs/" + RestartTestbed.VM_NAME + "/data.raw"),
                         StandardOpenOption.WRITE,
                         StandardOpenOption.DSYNC,
                         ExtendedOpenOption.DIRECT)) {
@@ -117,7 +117,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
             }
         }
         var server = testbed.vmJson().path(role).asText();
-        testbed.lab().kill(server);
+        testbed.lab().cutPower(server);
         LockstepTestbed.await(
                 "the VM to run alone",
                 () -> {
@@ -163,7 +163,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
         }
     }
 
-    static String table(List<ResyncTime> times) {
+    static String formatTable(List<ResyncTime> times) {
         return ColumnFormatter.formatTable(
                 1,
                 List.of(

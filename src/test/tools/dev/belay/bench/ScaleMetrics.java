@@ -42,13 +42,13 @@ final class ScaleMetrics {
         for (var definition : DEFINITIONS) {
             for (int i = 0; i < results.size(); i++) {
                 var costs = results.get(i);
-                var description = "%d VMs, %s".formatted(costs.vms(), definition.description());
+                var description = "%d VMs, %s".formatted(costs.vmCount(), definition.description());
                 var value = List.of(definition.value().applyAsDouble(costs));
                 if (i == 0) {
                     metrics.add(Metric.of(description, definition.unit(), value));
                 } else {
                     var previous = results.get(i - 1);
-                    double vmCountRatio = (double) costs.vms() / previous.vms();
+                    double vmCountRatio = (double) costs.vmCount() / previous.vmCount();
                     metrics.add(
                             Metric.of(
                                     description,
@@ -62,7 +62,7 @@ final class ScaleMetrics {
         for (var costs : results) {
             metrics.add(
                     Metric.of(
-                            "%d VMs, one created".formatted(costs.vms()),
+                            "%d VMs, one created".formatted(costs.vmCount()),
                             "ms",
                             List.of(millis(costs.createTime()))));
         }
@@ -70,7 +70,7 @@ final class ScaleMetrics {
             metrics.add(
                     Metric.of(
                             "%d VMs, a server with %d of them is dead: all decided"
-                                    .formatted(costs.vms(), costs.affectedVms()),
+                                    .formatted(costs.vmCount(), costs.affectedVmCount()),
                             "ms",
                             List.of(millis(costs.placementTime())),
                             PLACEMENT_TARGET_MILLIS));

@@ -27,7 +27,7 @@ final class ServerFailureBenchmark {
         POWER_CUT("power of its server cut") {
             @Override
             Instant inject(Lab lab, String server) {
-                return lab.kill(server);
+                return lab.cutPower(server);
             }
         },
         ALL_PROCESSES_KILLED("all processes of its server killed") {
@@ -63,14 +63,14 @@ final class ServerFailureBenchmark {
     }
 
     private static List<Metric> measure(
-            Benchmark.Plan plan, FailureMode mode, FenceBehavior fence, double targetMillis) {
+            Benchmark.Plan plan, FailureMode mode, FenceBehavior fenceBehavior, double targetMillis) {
         var description =
                 mode.description
-                        + (fence == FenceBehavior.OFF ? ", no fence agent" : ", fence agent");
+                        + (fenceBehavior == FenceBehavior.OFF ? ", no fence agent" : ", fence agent");
         var leaderTimes = new ArrayList<Double>();
         var followerTimes = new ArrayList<Double>();
         try (var testbed =
-                RestartTestbed.start(RestartTestbed.options().withFence(fence), plan.progress())) {
+                RestartTestbed.start(RestartTestbed.options().withFenceAgents(fenceBehavior), plan.progress())) {
             testbed.createVm();
             while (followerTimes.size() < plan.runs()) {
                 measureRestart(testbed, plan, mode, description, false, followerTimes);
@@ -129,14 +129,14 @@ final class ServerFailureBenchmark {
     static List<Metric> measureClientDowntime(Benchmark.Plan plan) {
         var downtimes = new ArrayList<Double>();
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
-            var guest = testbed.lab().createVm(TestVm.of(RestartTestbed.VM));
+            var guest = testbed.lab().createVm(TestVm.of(RestartTestbed.VM_NAME));
             for (int run = 1; run <= plan.runs(); run++) {
                 testbed.awaitStable();
                 try (var client = new EchoClient(guest.address())) {
                     client.start();
                     testbed.await("a reply", () -> client.stats().replies() > 0);
                     var failedServer = testbed.qemu().node();
-                    client.markFault(testbed.lab().kill(failedServer));
+                    client.markFault(testbed.lab().cutPower(failedServer));
                     testbed.await(
                             "a reply", () -> client.stats().firstReplyAfterFault().isPresent());
                     var statistics = client.stats();

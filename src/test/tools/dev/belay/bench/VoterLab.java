@@ -23,7 +23,7 @@ import java.util.stream.IntStream;
  */
 final class VoterLab implements AutoCloseable {
     /** A completed lease renewal or write. Times are in ns, based on {@link System#nanoTime}. */
-    record Request(String voter, String operation, long sentAt, long latency, boolean ok) {}
+    record CompletedRequest(String voter, String operation, long sentAtNanos, long latencyNanos, boolean ok) {}
 
     private static final int PORT = 7356;
 
@@ -38,15 +38,15 @@ final class VoterLab implements AutoCloseable {
     private static final Duration MAX_STABLE_LATENCY = Duration.ofMillis(500);
     private static final int MAX_LOG_LINES = 80;
 
-    private final String namespacePrefix = "blyv" + ProcessHandle.current().pid() % 100_000;
+    private final String bridgeNamespace = "blyv" + ProcessHandle.current().pid() % 100_000;
     private final Path directory;
     private final Duration minElectionTimeout;
     private final Duration maxElectionTimeout;
     private final List<String> voterNames;
     private final Map<String, Process> processes = new TreeMap<>();
-    private final Map<String, String> leaderByVoter = new ConcurrentSkipListMap<>();
+    private final Map<String, String> reportedLeaders = new ConcurrentSkipListMap<>();
     private boolean closed;
-    private final List<Request> requests = new CopyOnWriteArrayList<>();
+    private final List<CompletedRequest> requests = new CopyOnWriteArrayList<>();
     private final List<String> logLines = new CopyOnWriteArrayList<>();
 
     VoterLab(
@@ -86,7 +86,7 @@ final class VoterLab implements AutoCloseable {
                         }
                         END
                         """
-                                .formatted(namespacePrefix));
+                                .formatted(bridgeNamespace));
         for (var name : voterNames) {
             script.append(
                     """
@@ -98,13 +98,13 @@ final class VoterLab implements AutoCloseable {
                     ip -n %2$s link set lo up
                     ip -n %2$s link set eth0 up
                     """
-                            .formatted(namespacePrefix, namespace(name), name, address(name)));
+                            .formatted(bridgeNamespace, namespace(name), name, address(name)));
         }
         runScript(script.toString());
     }
 
     private String namespace(String name) {
-        return namespacePrefix + "-" + name;
+        return bridgeNamespace + "-" + name;
     }
 
     private String address(String name) {
@@ -158,26 +158,26 @@ final class VoterLab implements AutoCloseable {
     }
 
     private void readOutput(String name, Process process) {
-        try (var lines = process.inputReader(StandardCharsets.UTF_8)) {
-            for (var line = lines.readLine(); line != null; line = lines.readLine()) {
+        try (var reader = process.inputReader(StandardCharsets.UTF_8)) {
+            for (var line = reader.readLine(); line != null; line = reader.readLine()) {
                 var fields = line.split(" ", -1);
                 switch (fields[0]) {
                     case "renewed", "wrote" ->
                             requests.add(
-                                    new Request(
+                                    new CompletedRequest(
                                             name,
                                             fields[0],
                                             Long.parseLong(fields[1]),
                                             Long.parseLong(fields[2]),
                                             fields[3].equals("ok")));
-                    case "leader" -> leaderByVoter.put(name, fields[2]);
+                    case "leader" -> reportedLeaders.put(name, fields[2]);
                     default -> recordLogLine(name, line);
                 }
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } finally {
-            leaderByVoter.remove(name);
+            reportedLeaders.remove(name);
         }
     }
 
@@ -197,7 +197,7 @@ final class VoterLab implements AutoCloseable {
         return lines.subList(Math.max(0, lines.size() - MAX_LOG_LINES), lines.size());
     }
 
-    List<Request> requests() {
+    List<CompletedRequest> requests() {
         return List.copyOf(requests);
     }
 
@@ -208,13 +208,13 @@ final class VoterLab implements AutoCloseable {
                         "all voters to respond and agree on a leader; their logs:\n"
                                 + String.join("\n", recentLogLines()),
                 this::isStable);
-        return leaderByVoter.getOrDefault(voterNames.getFirst(), "");
+        return reportedLeaders.getOrDefault(voterNames.getFirst(), "");
     }
 
     private boolean isStable() {
-        return leaderByVoter.size() == voterNames.size()
-                && leaderByVoter.values().stream().distinct().count() == 1
-                && voterNames.contains(leaderByVoter.get(voterNames.getFirst()))
+        return reportedLeaders.size() == voterNames.size()
+                && reportedLeaders.values().stream().distinct().count() == 1
+                && voterNames.contains(reportedLeaders.get(voterNames.getFirst()))
                 && voterNames.stream().allMatch(this::isResponsive);
     }
 
@@ -223,7 +223,7 @@ final class VoterLab implements AutoCloseable {
         var recentRequests =
                 requests().stream()
                         .filter(request -> request.voter().equals(voter))
-                        .filter(request -> request.sentAt() + request.latency() > since)
+                        .filter(request -> request.sentAtNanos() + request.latencyNanos() > since)
                         .toList();
         // Require enough recent requests (a third of the expected number of renewals), and require
         // that all succeeded promptly.
@@ -231,7 +231,7 @@ final class VoterLab implements AutoCloseable {
                         >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
                 && recentRequests.stream()
                         .allMatch(request ->
-                                request.ok() && request.latency() < MAX_STABLE_LATENCY.toNanos());
+                                request.ok() && request.latencyNanos() < MAX_STABLE_LATENCY.toNanos());
     }
 
     static void awaitTrue(Supplier<String> description, BooleanSupplier condition) {
@@ -280,7 +280,7 @@ final class VoterLab implements AutoCloseable {
     private void updateDropRules(String action, String name) {
         runScript(
                 "ip netns exec %1$s nft '%2$s element bridge cut from { p-%3$s }; %2$s element bridge cut to { p-%3$s }'"
-                        .formatted(namespacePrefix, action, name));
+                        .formatted(bridgeNamespace, action, name));
     }
 
     private static void runScript(String script) {
@@ -308,6 +308,6 @@ final class VoterLab implements AutoCloseable {
         closed = true;
         List.copyOf(processes.keySet()).forEach(this::kill);
         voterNames.forEach(name -> runScript("ip netns del " + namespace(name)));
-        runScript("ip netns del " + namespacePrefix);
+        runScript("ip netns del " + bridgeNamespace);
     }
 }

@@ -31,10 +31,10 @@ enum Workload {
     DATABASE_READ("database-read", "data base, a row read", List.of(1, 8), DatabaseReader::new),
     DATABASE_TRANSACTION(
             "database", "data base, a transaction", List.of(1, 8), DatabaseWriter::new),
-    SSH("ssh", "SSH login, one command", List.of(1, 8), CommandClient::login),
+    SSH("ssh", "SSH login, one command", List.of(1, 8), CommandClient::forSshLogin),
     SSH_KEYSTROKE("ssh-key", "SSH, a key typed", List.of(1, 8), SshTerminalClient::new),
-    SCP("scp", "scp, 8 MB", List.of(1), CommandClient::copyBySsh),
-    SMB("smb", "SMB, 8 MB", List.of(1), CommandClient::copyToShare);
+    SCP("scp", "scp, 8 MB", List.of(1), CommandClient::forScpUpload),
+    SMB("smb", "SMB, 8 MB", List.of(1), CommandClient::forSambaUpload);
 
     private static final Duration TYPING_DELAY = Duration.ofMillis(100);
 

@@ -76,7 +76,7 @@ final class WorkloadBench implements Callable<Integer> {
         var out = spec.commandLine().getOut();
         out.println(json ? report.json() : report.table());
         out.flush();
-        return report.failures() > 0 ? 1 : 0;
+        return report.failedMeasurementCount() > 0 ? 1 : 0;
     }
 
     private boolean isSelected(String name) {

@@ -13,9 +13,9 @@ import java.util.stream.Stream;
  * lockstep on two servers, and pauses for checkpoints that synchronize them.
  *
  * @param otherMetrics the results that belong to no workload
- * @param failures the number of measurements that failed
+ * @param failedMeasurementCount the number of measurements that failed
  */
-record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
+record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasurementCount) {
     private static final List<String> HEADER =
             List.of(
                     "WORKLOAD",
@@ -51,12 +51,12 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
                     // Throughput is meaningless if the client's think time limits it.
                     workload.thinkTime().isZero()
                             ? formatBothLevels(
-                                    sample -> OptionalDouble.of(Metric.median(sample.perSecond())))
+                                    sample -> OptionalDouble.of(Metric.median(sample.repliesPerSecond())))
                             : "-",
                     formatBothLevels(
-                            sample -> OptionalDouble.of(Metric.median(sample.latencies()))),
-                    formatBothLevels(sample -> Metric.of("", "", sample.latencies()).p99()),
-                    ColumnFormatter.formatNumber(checkpoints.earlyCount() / checkpoints.seconds()),
+                            sample -> OptionalDouble.of(Metric.median(sample.latenciesMillis()))),
+                    formatBothLevels(sample -> Metric.of("", "", sample.latenciesMillis()).p99()),
+                    ColumnFormatter.formatNumber(checkpoints.earlyCount() / checkpoints.elapsedSeconds()),
                     "%.0f %%".formatted(checkpoints.percentPaused()),
                     "%.1f s".formatted(clockLag.toMillis() / 1e3));
         }
@@ -82,7 +82,7 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
                                     singleValue(
                                             "... early checkpoints a second",
                                             "checkpoints/s",
-                                            checkpoints.earlyCount() / checkpoints.seconds()),
+                                            checkpoints.earlyCount() / checkpoints.elapsedSeconds()),
                                     singleValue(
                                             "... time paused", "%", checkpoints.percentPaused()),
                                     singleValue(
@@ -93,8 +93,8 @@ record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failures) {
 
         private static Stream<Metric> metrics(String description, Sample sample) {
             return Stream.of(
-                    Metric.of(description + ": a reply", "ms", sample.latencies()),
-                    Metric.of("... replies a second", "replies/s", sample.perSecond()));
+                    Metric.of(description + ": a reply", "ms", sample.latenciesMillis()),
+                    Metric.of("... replies a second", "replies/s", sample.repliesPerSecond()));
         }
     }
 

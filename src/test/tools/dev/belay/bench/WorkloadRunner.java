@@ -31,7 +31,7 @@ final class WorkloadRunner {
     private static final double CLOCK_LAG_TARGET_MILLIS = 1000;
 
     /** The number of clients per service (web and database). */
-    private static final int POWER_CUT_CLIENTS = 4;
+    private static final int CLIENTS_PER_SERVICE = 4;
 
     /** How long the clients run before the power cut, and again after it. */
     private static final Duration OBSERVATION_TIME = Duration.ofSeconds(5);
@@ -39,17 +39,17 @@ final class WorkloadRunner {
     /**
      * The parameters of a benchmark run.
      *
-     * @param duration the duration of each measurement
+     * @param measurementTime the duration of each measurement
      */
     record Plan(
             List<Workload> workloads,
             boolean withPowerCut,
-            Duration duration,
+            Duration measurementTime,
             LabOptions.ProgressListener progress) {}
 
-    private record Case(Workload workload, int clients) {
+    private record Case(Workload workload, int clientCount) {
         private String label() {
-            return "%s, clients: %d".formatted(MetricLabels.of(workload.description()), clients);
+            return "%s, clients: %d".formatted(MetricLabels.of(workload.description()), clientCount);
         }
     }
 
@@ -58,7 +58,7 @@ final class WorkloadRunner {
     private final DebianGuest guest;
     private final List<Row> rows = new ArrayList<>();
     private final List<Metric> otherMetrics = new ArrayList<>();
-    private int failures;
+    private int failedStepCount;
 
     private WorkloadRunner(Plan plan, LockstepTestbed testbed, DebianGuest guest) {
         this.plan = plan;
@@ -72,20 +72,20 @@ final class WorkloadRunner {
         var guests = new ArrayList<DebianGuest>();
         WorkloadRunner runner;
         try (var testbed =
-                LockstepTestbed.start(lab -> {
-                    guests.add(DebianGuest.create(lab, RestartTestbed.VM, plan.progress()));
+                LockstepTestbed.startWithCustomVm(lab -> {
+                    guests.add(DebianGuest.create(lab, RestartTestbed.VM_NAME, plan.progress()));
                     return guests.getFirst().address();
                 })) {
             runner = new WorkloadRunner(plan, testbed, guests.getFirst());
-            runner.measure();
+            runner.measureInCluster();
         }
         // Measure the baseline after the cluster has stopped, so that its nodes take no CPU time.
-        runner.runStep("bare QEMU", runner::measureBaseline);
+        runner.runStep("bare QEMU", runner::measureBareQemu);
         return new WorkloadReport(
-                List.copyOf(runner.rows), List.copyOf(runner.otherMetrics), runner.failures);
+                List.copyOf(runner.rows), List.copyOf(runner.otherMetrics), runner.failedStepCount);
     }
 
-    private void measure() {
+    private void measureInCluster() {
         LockstepTestbed.await(
                 "the disk to be mirrored",
                 () -> testbed.vmJson().path("protection").asText().equals("PROTECTED"));
@@ -107,7 +107,7 @@ final class WorkloadRunner {
      * Repeats each single-client workload with QEMU's own lockstep (COLO), without Belay, and
      * records both slowdowns.
      */
-    private void measureBaseline() throws IOException {
+    private void measureBareQemu() throws IOException {
         plan.progress().report("--- baseline: bare QEMU");
         var singleClientRows =
                 rows.stream()
@@ -116,19 +116,19 @@ final class WorkloadRunner {
         if (singleClientRows.isEmpty()) {
             return;
         }
-        var baselineGuest =
+        var bareGuest =
                 new DebianGuest(guest.name(), BareColo.GUEST_ADDRESS, guest.imageDirectory());
         try (var bareQemu =
                 new BareColo(
                         DebianGuest.MEMORY_MIB,
-                        baselineGuest.kernelBoot(),
-                        Optional.of(baselineGuest.imageDirectory().resolve("disk")))) {
-            baselineGuest.awaitServices(plan.progress());
+                        bareGuest.kernelBoot(),
+                        Optional.of(bareGuest.imageDirectory().resolve("disk")))) {
+            bareGuest.awaitServices(plan.progress());
             var standaloneSamples =
                     singleClientRows.stream()
                             .map(row ->
                                     ConcurrentClients.measure(
-                                            baselineGuest, row.workload(), 1, plan.duration()))
+                                            bareGuest, row.workload(), 1, plan.measurementTime()))
                             .toList()
                             .iterator();
             bareQemu.enterLockstep();
@@ -153,15 +153,15 @@ final class WorkloadRunner {
                                                 row.standalone().orElseThrow(),
                                                 row.lockstep())),
                                 SLOWDOWN_TARGET));
-                var lockstep =
+                var lockstepSample =
                         ConcurrentClients.measure(
-                                baselineGuest, row.workload(), 1, plan.duration());
+                                bareGuest, row.workload(), 1, plan.measurementTime());
                 var _ = bareQemu.checkpointTotals();
                 otherMetrics.add(
                         WorkloadReport.singleValue(
                                 "... in bare QEMU",
                                 "x",
-                                slowdown(row.workload(), standaloneSamples.next(), lockstep)));
+                                slowdown(row.workload(), standaloneSamples.next(), lockstepSample)));
             }
         }
     }
@@ -170,17 +170,17 @@ final class WorkloadRunner {
      * Returns the factor by which lockstep reduces throughput. If the client waits between
      * requests, the factor is based on median latency instead.
      */
-    private static double slowdown(Workload workload, Sample standalone, Sample lockstep) {
+    private static double slowdown(Workload workload, Sample standaloneSample, Sample lockstepSample) {
         return workload.thinkTime().isZero()
-                ? Metric.median(standalone.perSecond()) / Metric.median(lockstep.perSecond())
-                : Metric.median(lockstep.latencies()) / Metric.median(standalone.latencies());
+                ? Metric.median(standaloneSample.repliesPerSecond()) / Metric.median(lockstepSample.repliesPerSecond())
+                : Metric.median(lockstepSample.latenciesMillis()) / Metric.median(standaloneSample.latenciesMillis());
     }
 
     private List<Case> cases() {
         return plan.workloads().stream()
                 .flatMap(workload ->
                         workload.clientCounts().stream()
-                                .map(clients -> new Case(workload, clients)))
+                                .map(clientCount -> new Case(workload, clientCount)))
                 .toList();
     }
 
@@ -193,7 +193,7 @@ final class WorkloadRunner {
         try {
             step.run();
         } catch (IOException | RuntimeException e) {
-            failures++;
+            failedStepCount++;
             plan.progress().report("%s FAILED: %s".formatted(description, e.getMessage()));
         }
     }
@@ -211,8 +211,8 @@ final class WorkloadRunner {
                                     ConcurrentClients.measure(
                                             guest,
                                             testCase.workload(),
-                                            testCase.clients(),
-                                            plan.duration())));
+                                            testCase.clientCount(),
+                                            plan.measurementTime())));
         }
         return samples;
     }
@@ -227,7 +227,7 @@ final class WorkloadRunner {
                         "a guest at rest pauses for a checkpoint",
                         "ms",
                         List.of(
-                                CheckpointTotals.since(initialTotals, testbed)
+                                CheckpointTotals.readSince(initialTotals, testbed)
                                         .averagePauseMillis()),
                         PAUSE_TARGET_MILLIS));
     }
@@ -238,12 +238,12 @@ final class WorkloadRunner {
         var initialTotals = CheckpointTotals.read(testbed);
         var sample =
                 ConcurrentClients.measure(
-                        guest, testCase.workload(), testCase.clients(), plan.duration());
-        var checkpoints = CheckpointTotals.since(initialTotals, testbed);
+                        guest, testCase.workload(), testCase.clientCount(), plan.measurementTime());
+        var checkpoints = CheckpointTotals.readSince(initialTotals, testbed);
         var row =
                 new Row(
                         testCase.workload(),
-                        testCase.clients(),
+                        testCase.clientCount(),
                         Optional.ofNullable(standaloneSamples.get(testCase)),
                         sample,
                         checkpoints,
@@ -270,37 +270,37 @@ final class WorkloadRunner {
     /** Cuts power to the primary while clients hold connections to the guest. */
     private void measurePowerCut() throws IOException {
         testbed.awaitLockstep();
-        var server = testbed.primary();
-        try (var clients = new PersistentClients(guest, POWER_CUT_CLIENTS)) {
+        var server = testbed.primaryServer();
+        try (var clients = new PersistentClients(guest, CLIENTS_PER_SERVICE)) {
             RestartTestbed.sleep(OBSERVATION_TIME);
             clients.resetLongestWaits();
             plan.progress().report("cutting power to %s".formatted(server));
-            testbed.lab().kill(server);
+            testbed.lab().cutPower(server);
             RestartTestbed.sleep(OBSERVATION_TIME);
-            clients.awaitReplies();
+            clients.awaitMoreReplies();
             var audit = clients.stopAndAudit();
             addPowerCutMetrics(clients, audit);
         }
     }
 
     private void addPowerCutMetrics(PersistentClients clients, TransactionAudit audit) {
-        otherMetrics.add(longestWait("HTTPS", clients.webStatistics()));
-        otherMetrics.add(longestWait("data base", clients.databaseStatistics()));
-        otherMetrics.add(errorCount("connections lost, or replies wrong", countErrors(clients)));
+        otherMetrics.add(longestWaitMetric("HTTPS", clients.webStatistics()));
+        otherMetrics.add(longestWaitMetric("data base", clients.databaseStatistics()));
+        otherMetrics.add(errorCountMetric("connections lost, or replies wrong", countErrors(clients)));
         otherMetrics.add(
-                errorCount(
+                errorCountMetric(
                         "transactions missing or repeated, of %d acknowledged"
                                 .formatted(audit.acknowledged()),
                         audit.missing() + audit.duplicated() + audit.unexpected()));
         otherMetrics.add(
-                errorCount(
+                errorCountMetric(
                         "sums of the data base that differ from the first",
-                        audit.totals().stream()
-                                .filter(total -> !total.equals(audit.totals().getFirst()))
+                        audit.tableTotals().stream()
+                                .filter(total -> !total.equals(audit.tableTotals().getFirst()))
                                 .count()));
     }
 
-    private static Metric longestWait(String service, PersistentClients.Statistics statistics) {
+    private static Metric longestWaitMetric(String service, PersistentClients.Statistics statistics) {
         return WorkloadReport.singleValue(
                 "power cut: longest wait, " + service, "ms", statistics.longestWait().toMillis());
     }
@@ -308,11 +308,11 @@ final class WorkloadRunner {
     private static long countErrors(PersistentClients clients) {
         return List.of(clients.webStatistics(), clients.databaseStatistics()).stream()
                 .mapToLong(statistics ->
-                        statistics.wrongReplies() + statistics.disconnectReasons().size())
+                        statistics.wrongReplyCount() + statistics.disconnectReasons().size())
                 .sum();
     }
 
-    private static Metric errorCount(String description, long count) {
+    private static Metric errorCountMetric(String description, long count) {
         return Metric.of("... " + description, "", List.of((double) count), 0);
     }
 }

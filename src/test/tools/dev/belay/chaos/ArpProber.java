@@ -24,16 +24,16 @@ final class ArpProber implements AutoCloseable {
     private static final Duration PROBE_INTERVAL = Duration.ofMillis(100);
 
     private static final byte[] BROADCAST_MAC = {-1, -1, -1, -1, -1, -1};
-    private static final short ARP = 0x0806;
-    private static final short ETHERNET = 1;
-    private static final short IPV4 = 0x0800;
+    private static final short ETHERTYPE_ARP = 0x0806;
+    private static final short HARDWARE_TYPE_ETHERNET = 1;
+    private static final short ETHERTYPE_IPV4 = 0x0800;
     private static final short ARP_REQUEST = 1;
     private static final short ARP_REPLY = 2;
     private static final int FRAME_BYTES = 42;
 
     private final HistoryRecorder recorder;
     private final Guest guest;
-    private final byte[] address;
+    private final byte[] guestIp;
     private final int interfaceIndex;
     private final byte[] localMac;
     private final Thread thread;
@@ -47,7 +47,7 @@ final class ArpProber implements AutoCloseable {
             byte[] localMac) {
         this.recorder = recorder;
         this.guest = guest;
-        this.address = address.getAddress();
+        this.guestIp = address.getAddress();
         this.interfaceIndex = interfaceIndex;
         this.localMac = localMac;
         thread = Thread.ofPlatform().daemon().name("who has " + guest.name()).start(this::run);
@@ -110,16 +110,16 @@ final class ArpProber implements AutoCloseable {
                 ByteBuffer.allocate(FRAME_BYTES)
                         .put(BROADCAST_MAC)
                         .put(localMac)
-                        .putShort(ARP)
-                        .putShort(ETHERNET)
-                        .putShort(IPV4)
+                        .putShort(ETHERTYPE_ARP)
+                        .putShort(HARDWARE_TYPE_ETHERNET)
+                        .putShort(ETHERTYPE_IPV4)
                         .put((byte) 6)
                         .put((byte) 4)
                         .putShort(ARP_REQUEST)
                         .put(macForProbe(id))
                         .put(new byte[4])
                         .put(new byte[6])
-                        .put(address)
+                        .put(guestIp)
                         .array());
     }
 
@@ -130,7 +130,7 @@ final class ArpProber implements AutoCloseable {
     private void recordReply(byte[] frame) {
         if (frame.length < FRAME_BYTES
                 || ByteBuffer.wrap(frame).getShort(20) != ARP_REPLY
-                || !Arrays.equals(frame, 28, 32, address, 0, 4)) {
+                || !Arrays.equals(frame, 28, 32, guestIp, 0, 4)) {
             return;
         }
         long id = ByteBuffer.wrap(frame).getInt(2) & 0xFFFFFF;

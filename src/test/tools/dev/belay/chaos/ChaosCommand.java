@@ -132,7 +132,7 @@ public final class ChaosCommand implements Callable<Integer> {
                     "With --api: the only VMs in your cluster that may be stopped, started and migrated. They must run Belay's test guest; see docs/developer/chaos.md.")
     private List<String> vms = List.of();
 
-    @Mixin private final ClusterApi.Options api = new ClusterApi.Options();
+    @Mixin private final ClusterApi.Options apiOptions = new ClusterApi.Options();
 
     @Option(
             names = "--hit",
@@ -147,7 +147,7 @@ public final class ChaosCommand implements Callable<Integer> {
             paramLabel = "<command>",
             description =
                     "Command for root access to the --hit servers, such as 'ssh root@{}'. Allows killing processes there and cutting their network for up to a minute.")
-    private Optional<String> remoteShell = Optional.empty();
+    private Optional<String> remoteShellCommand = Optional.empty();
 
     @Option(
             names = "--stop",
@@ -170,17 +170,17 @@ public final class ChaosCommand implements Callable<Integer> {
     @Override
     public Integer call() throws IOException {
         if (runToCheck.isPresent()) {
-            return report(HistoryChecker.check(ChaosRun.historyFile(runToCheck.get())));
+            return printAndGetExitCode(HistoryChecker.check(ChaosRun.historyFile(runToCheck.get())));
         }
         if (!runsToSummarize.isEmpty()) {
-            return report(
+            return printAndGetExitCode(
                     CoverageMatrix.of(
                             runsToSummarize.stream().map(ChaosRun::historyFile).toList()));
         }
         if (stopRequested) {
             return RunPidFile.stopRun(outputDirectory)
-                    ? report("The run has stopped.")
-                    : report("No run is active in that directory.");
+                    ? printAndGetExitCode("The run has stopped.")
+                    : printAndGetExitCode("No run is active in that directory.");
         }
         validateOptions();
         long actualSeed = seed.orElseGet(() -> System.nanoTime() % 1_000_000);
@@ -201,7 +201,7 @@ public final class ChaosCommand implements Callable<Integer> {
                                     actualSeed,
                                     result.passed() ? "history" : "history and logs",
                                     outputDirectory.toAbsolutePath()));
-            return report(result.verdict());
+            return printAndGetExitCode(result.verdict());
         }
     }
 
@@ -213,7 +213,7 @@ public final class ChaosCommand implements Callable<Integer> {
                 leaseSeconds.filter(seconds -> seconds < 3 || seconds > 20).isPresent(),
                 "--lease must be 3 to 20 seconds");
         rejectIf(
-                vms.isEmpty() != api.nodes().isEmpty(),
+                vms.isEmpty() != apiOptions.nodeUris().isEmpty(),
                 "Testing your own cluster requires both --api (its nodes) and --vms (the VMs that may be disrupted)");
         rejectIf(
                 withLibvirt
@@ -227,13 +227,13 @@ public final class ChaosCommand implements Callable<Integer> {
                         && (environment != Environment.LAB || !vms.isEmpty()),
                 "--programs, --libvirt, --also and --lease apply only to the lab");
         rejectIf(
-                vms.isEmpty() && !(targetServers.isEmpty() && remoteShell.isEmpty()),
+                vms.isEmpty() && !(targetServers.isEmpty() && remoteShellCommand.isEmpty()),
                 "--hit and --reach apply only to your own cluster and require --api");
         rejectIf(
-                remoteShell.isPresent() && targetServers.isEmpty(),
+                remoteShellCommand.isPresent() && targetServers.isEmpty(),
                 "--reach requires --hit to list the servers that may be disrupted");
         rejectIf(
-                remoteShell
+                remoteShellCommand
                         .map(RemoteShell::parse)
                         .filter(shell -> !shell.hasPlaceholder())
                         .isPresent(),
@@ -249,7 +249,7 @@ public final class ChaosCommand implements Callable<Integer> {
     private TargetCluster openCluster(ProgressListener progress) {
         if (!vms.isEmpty()) {
             return ExistingCluster.of(
-                    api.open(), new Scope(vms, targetServers, remoteShell.map(RemoteShell::parse)));
+                    apiOptions.connect(), new Scope(vms, targetServers, remoteShellCommand.map(RemoteShell::parse)));
         }
         return switch (environment) {
             case LAB ->
@@ -265,18 +265,18 @@ public final class ChaosCommand implements Callable<Integer> {
         };
     }
 
-    private int report(String line) {
+    private int printAndGetExitCode(String line) {
         print(line);
         return 0;
     }
 
-    private int report(CoverageMatrix matrix) {
+    private int printAndGetExitCode(CoverageMatrix matrix) {
         matrix.formatTable().forEach(this::print);
         matrix.missingCombinations().forEach(combination -> print("NOT PROVED  " + combination));
         return matrix.missingCombinations().isEmpty() ? 0 : 1;
     }
 
-    private int report(Verdict verdict) {
+    private int printAndGetExitCode(Verdict verdict) {
         verdict.report().forEach(this::print);
         var violations = verdict.violations();
         violations.stream()

@@ -96,13 +96,13 @@ final class ChaosRun {
      * @throws LabException if the directory has none
      */
     static Path historyFile(Path directory) {
-        var history = directory.resolve(HISTORY_FILE);
-        if (!Files.isRegularFile(history)) {
+        var historyFile = directory.resolve(HISTORY_FILE);
+        if (!Files.isRegularFile(historyFile)) {
             throw new LabException(
                     "%s contains no history. Specify the --out directory of an earlier run"
                             .formatted(directory));
         }
-        return history;
+        return historyFile;
     }
 
     /** Stops the run early. Active faults are undone, and the history so far is checked. */
@@ -112,12 +112,12 @@ final class ChaosRun {
 
     Result run() throws IOException {
         Files.createDirectories(plan.directory());
-        var history = plan.directory().resolve(HISTORY_FILE);
-        try (var recorder = new HistoryRecorder(history);
+        var historyFile = plan.directory().resolve(HISTORY_FILE);
+        try (var recorder = new HistoryRecorder(historyFile);
                 var _ = new HostStallMonitor(recorder, plan.directory());
                 var cluster = clusterFactory.open()) {
             recorder.record("chaos", "seed", "number", plan.seed(), "wall", Instant.now());
-            var result = new Execution(cluster, recorder).run(history);
+            var result = new Execution(cluster, recorder).run(historyFile);
             if (!result.passed()) {
                 cluster.saveLogs(plan.directory());
                 FailureTimeline.write(plan.directory(), result.verdict());
@@ -138,7 +138,7 @@ final class ChaosRun {
             this.recorder = recorder;
         }
 
-        Result run(Path history) throws IOException {
+        Result run(Path historyFile) throws IOException {
             if (cluster.hasRealUsers()) {
                 cluster.guests().forEach(Execution::requireTestGuest);
             }
@@ -148,7 +148,7 @@ final class ChaosRun {
                 progress.report("waiting until all VMs are protected");
                 if (!waiter.await(
                         PROTECTION_TIMEOUT,
-                        () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)))) {
+                        () -> statusPoller.haveAllVmsBeenProtectedFor(Duration.ofSeconds(2)))) {
                     throw new LabException(
                             "cannot start until all of these VMs are protected: %s. Run belay vm list for details"
                                     .formatted(String.join(", ", vmNames)));
@@ -165,8 +165,8 @@ final class ChaosRun {
                                 plan.seed(),
                                 vmNames.size(),
                                 plan.selectFaults(cluster.supportedFaults()));
-                var deadline = System.nanoTime() + plan.duration().toNanos();
-                while (System.nanoTime() < deadline && !waiter.isStopped()) {
+                var deadlineNanos = System.nanoTime() + plan.duration().toNanos();
+                while (System.nanoTime() < deadlineNanos && !waiter.isStopped()) {
                     if (!roundRunner.run(schedule.next()) && !waiter.isStopped()) {
                         progress.report("protection was not restored for all VMs");
                         if (cluster.hasRealUsers()) {
@@ -185,7 +185,7 @@ final class ChaosRun {
                 probers.forEach(ArpProber::close);
             }
             recorder.close();
-            return new Result(HistoryChecker.check(history), faultCount);
+            return new Result(HistoryChecker.check(historyFile), faultCount);
         }
 
         /**

@@ -27,14 +27,14 @@ public final class ClusterApi implements AutoCloseable {
                 split = ",",
                 description =
                         "API URLs of the cluster's nodes (comma-separated). If one fails, the next is used")
-        private List<URI> nodes = List.of();
+        private List<URI> nodeUris = List.of();
 
         @Mixin
         private final AuthOptions auth =
                 new AuthOptions(name -> Optional.ofNullable(System.getenv(name)));
 
-        public List<URI> nodes() {
-            return nodes;
+        public List<URI> nodeUris() {
+            return nodeUris;
         }
 
         /**
@@ -42,17 +42,17 @@ public final class ClusterApi implements AutoCloseable {
          *
          * @throws RequestException if a token or certificate file cannot be read
          */
-        public ClusterApi open() {
-            boolean secure = nodes.stream().anyMatch(node -> "https".equals(node.getScheme()));
+        public ClusterApi connect() {
+            boolean usesHttps = nodeUris.stream().anyMatch(node -> "https".equals(node.getScheme()));
             return execute(() -> {
                 var token = auth.token();
-                return of(nodes, token, secure ? Optional.of(auth.sslContext()) : Optional.empty());
+                return of(nodeUris, token, usesHttps ? Optional.of(auth.sslContext()) : Optional.empty());
             });
         }
     }
 
-    static ClusterApi of(List<URI> nodes, Optional<String> token, Optional<SSLContext> sslContext) {
-        return new ClusterApi(new ApiClient(nodes, token, sslContext));
+    static ClusterApi of(List<URI> nodeUris, Optional<String> token, Optional<SSLContext> sslContext) {
+        return new ClusterApi(new ApiClient(nodeUris, token, sslContext));
     }
 
     /** Thrown when a request is rejected or no node responds. The message includes a remedy. */
@@ -74,7 +74,7 @@ public final class ClusterApi implements AutoCloseable {
      * @throws RequestException if the request fails
      */
     public Optional<JsonNode> get(String path) {
-        return execute(() -> client.find(path).map(ApiClient.Response::body));
+        return execute(() -> client.getIfExists(path).map(ApiClient.Response::body));
     }
 
     /**

@@ -7,7 +7,7 @@ import java.util.Set;
 /** Injects faults into nodes that run in containers. */
 record ContainerFaults(Docker docker, RemoteShell shell) {
     /** A container's name is this prefix followed by the node name. */
-    static final String NAME_PREFIX = "belay-";
+    static final String CONTAINER_NAME_PREFIX = "belay-";
 
     /** The faults that are injected through Docker. {@link MachineFaults} provides the rest. */
     static final Set<FaultKind> DOCKER_FAULTS =
@@ -24,7 +24,7 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
      * container's state first.
      */
     Action inject(FaultKind kind, String vm, String node) {
-        var container = NAME_PREFIX + node;
+        var container = CONTAINER_NAME_PREFIX + node;
         return switch (kind) {
             case POWER_LOSS -> {
                 docker.run("kill", container);
@@ -43,7 +43,7 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
                     yield undoIfInState("Running", container, injectByScript(kind, vm, node));
                 } catch (InjectionFailedException e) {
                     throw new InjectionFailedException(
-                            e, undoIfInState("Running", container, e.undo()));
+                            e, undoIfInState("Running", container, e.undoAction()));
                 }
             }
         };

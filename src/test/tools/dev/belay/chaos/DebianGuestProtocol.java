@@ -29,11 +29,11 @@ record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
         };
     }
 
-    private static Connection webConnection(WebClient client, String path) {
+    private static Connection webConnection(WebClient client, String pathPrefix) {
         return new Connection() {
             @Override
             public String request(String text) throws IOException {
-                return new String(client.get(path + text), StandardCharsets.US_ASCII);
+                return new String(client.get(pathPrefix + text), StandardCharsets.US_ASCII);
             }
 
             @Override
@@ -58,7 +58,7 @@ record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
     }
 
     @Override
-    public long lineCount(String address) throws IOException {
+    public long storedLineCount(String address) throws IOException {
         try (var lines = new DatabaseLines(guest)) {
             return lines.lastLineNumber();
         }

@@ -44,7 +44,7 @@ final class DiskActions {
         postAndAwait(vm + "/backup?keep=3&to=" + lab.sharedDirectory());
     }
 
-    void grow(String vm) {
+    void growDisk(String vm) {
         var disk = fetchVm(vm).at("/disks/0");
         send(
                 "PATCH",
@@ -66,7 +66,7 @@ final class DiskActions {
                 stage ->
                         recorder.record(
                                 "chaos", "revert", "vm", vm, "id", snapshotName, "stage", stage);
-        return InjectionFailedException.attempt(
+        return InjectionFailedException.attemptWithUndo(
                 () -> {
                     recordStage.accept("saving");
                     postAndAwait(vm + "/snapshots?as=" + snapshotName);
@@ -91,18 +91,18 @@ final class DiskActions {
         return lab.get("/api/v1/vms/" + vm).orElseThrow();
     }
 
-    private void postAndAwait(String path) {
-        var lastLine = send("POST", path, "").lines().reduce("", (_, line) -> line);
+    private void postAndAwait(String vmPath) {
+        var lastLine = send("POST", vmPath, "").lines().reduce("", (_, line) -> line);
         if (!lastLine.contains("\"done\":true")) {
             throw new LabException("it ended with " + lastLine);
         }
     }
 
     /** Sends a request without retrying, because a repeated revert would discard more writes. */
-    private String send(String method, String path, String body) {
+    private String send(String method, String vmPath, String body) {
         var node = lab.get("/api/v1/overview").orElseThrow().path("node").asText();
         var request =
-                HttpRequest.newBuilder(lab.api(node).resolve("/api/v1/vms/" + path))
+                HttpRequest.newBuilder(lab.apiUri(node).resolve("/api/v1/vms/" + vmPath))
                         .header("Content-Type", "application/json")
                         .method(method, HttpRequest.BodyPublishers.ofString(body));
         var client = HttpClient.newHttpClient();

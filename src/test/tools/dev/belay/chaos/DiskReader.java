@@ -48,7 +48,7 @@ final class DiskReader {
             }
             await(
                     "all VMs to be protected",
-                    () -> statusPoller.allProtectedFor(Duration.ofSeconds(2)));
+                    () -> statusPoller.haveAllVmsBeenProtectedFor(Duration.ofSeconds(2)));
         }
     }
 
@@ -59,20 +59,20 @@ final class DiskReader {
     }
 
     private void restart(Guest guest, String excludedServer) {
-        var path = "/api/v1/vms/" + guest.name();
-        await(guest.name() + " to run elsewhere", () -> runsElsewhere(path, excludedServer));
+        var vmPath = "/api/v1/vms/" + guest.name();
+        await(guest.name() + " to run elsewhere", () -> runsElsewhere(vmPath, excludedServer));
         try {
-            postWithRetries(path + "/stop?kill=true");
-            await(guest.name() + " to stop", () -> fieldEquals(path, "state", "Stopped"));
+            postWithRetries(vmPath + "/stop?kill=true");
+            await(guest.name() + " to stop", () -> fieldEquals(vmPath, "state", "Stopped"));
         } finally {
-            undoWithRetries(path + "/start", () -> cluster.post(path + "/start"));
+            undoWithRetries(vmPath + "/start", () -> cluster.post(vmPath + "/start"));
         }
     }
 
     private void readDisk(Guest guest, String excludedServer) {
-        var path = "/api/v1/vms/" + guest.name();
-        await(guest.name() + " to run", () -> runsElsewhere(path, excludedServer));
-        var server = cluster.get(path).orElseThrow().path("primary").asText();
+        var vmPath = "/api/v1/vms/" + guest.name();
+        await(guest.name() + " to run", () -> runsElsewhere(vmPath, excludedServer));
+        var server = cluster.get(vmPath).orElseThrow().path("primary").asText();
         await(
                 "the disk of " + guest.name(),
                 guest.protocol().bootTimeout(),
@@ -80,7 +80,7 @@ final class DiskReader {
     }
 
     private void undoWithRetries(String description, TargetCluster.Action undo) {
-        if (!StoppableWaiter.retry(TIMEOUT, undo)) {
+        if (!StoppableWaiter.retryIgnoringStop(TIMEOUT, undo)) {
             progress.report("NOT REPAIRED: " + description);
         }
     }
@@ -91,30 +91,30 @@ final class DiskReader {
      */
     static void recordInitialLineCount(HistoryRecorder recorder, Guest guest) {
         try {
-            var lines = guest.protocol().lineCount(guest.address());
-            recorder.record("disk", "had", "vm", guest.name(), "lines", lines);
+            var lineCount = guest.protocol().storedLineCount(guest.address());
+            recorder.record("disk", "had", "vm", guest.name(), "lines", lineCount);
         } catch (IOException e) {
             // Assume an empty disk. The history check will then flag any older lines, because no
             // client of this run wrote them.
         }
     }
 
-    private boolean runsElsewhere(String path, String excludedServer) {
-        return cluster.get(path)
+    private boolean runsElsewhere(String vmPath, String excludedServer) {
+        return cluster.get(vmPath)
                 .filter(vm -> vm.path("primary").isTextual())
                 .filter(vm -> !vm.path("primary").asText().equals(excludedServer))
                 .isPresent();
     }
 
-    private boolean fieldEquals(String path, String field, String value) {
-        return cluster.get(path).filter(vm -> vm.path(field).asText().equals(value)).isPresent();
+    private boolean fieldEquals(String vmPath, String field, String value) {
+        return cluster.get(vmPath).filter(vm -> vm.path(field).asText().equals(value)).isPresent();
     }
 
-    private void postWithRetries(String path) {
+    private void postWithRetries(String requestPath) {
         await(
-                path,
+                requestPath,
                 () -> {
-                    cluster.post(path);
+                    cluster.post(requestPath);
                     return true;
                 });
     }
@@ -144,7 +144,7 @@ final class DiskReader {
     private boolean tryRead(Guest guest, String server) {
         var vm = guest.name();
         try {
-            var _ = guest.protocol().lineCount(guest.address()); // Fails until the guest responds.
+            var _ = guest.protocol().storedLineCount(guest.address()); // Fails until the guest responds.
             recorder.record("disk", "file", "vm", vm, "from", server);
             guest.protocol()
                     .readLines(

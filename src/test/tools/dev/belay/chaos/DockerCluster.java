@@ -28,7 +28,7 @@ final class DockerCluster implements TargetCluster {
 
     private static final List<String> SERVERS = List.of("alpha", "bravo");
     private static final List<String> NODES = List.of("alpha", "bravo", "witness");
-    private static final String CONTAINER_PREFIX = ContainerFaults.NAME_PREFIX;
+    private static final String CONTAINER_PREFIX = ContainerFaults.CONTAINER_NAME_PREFIX;
 
     /**
      * Runs scripts through nsenter, because {@code docker exec} would limit them to the container's
@@ -45,7 +45,7 @@ final class DockerCluster implements TargetCluster {
                             "{}"));
 
     /** One VM for each protection level. */
-    private enum Vm {
+    private enum ChaosVm {
         RESTART("plain", "restart", 101),
         COMPONENT("parts", "component", 102),
         SYSTEM("twin", "system", 103);
@@ -54,7 +54,7 @@ final class DockerCluster implements TargetCluster {
         private final String level;
         private final int lastOctet;
 
-        Vm(String vmName, String level, int lastOctet) {
+        ChaosVm(String vmName, String level, int lastOctet) {
             this.vmName = vmName;
             this.level = level;
             this.lastOctet = lastOctet;
@@ -103,26 +103,26 @@ final class DockerCluster implements TargetCluster {
         if (!docker("ps", "--all", "--quiet", "--filter", "name=^/" + CONTAINER_PREFIX).isBlank()) {
             throw new LabException(
                     "Belay containers already exist. Remove them first (docker compose -f %s down), or test that cluster with --api and --vms"
-                            .formatted(DockerCompose.FILE));
+                            .formatted(DockerCompose.COMPOSE_FILE));
         }
         if (docker("image", "ls", "--quiet", "belay:latest").isBlank()) {
             throw new LabException(
                     "image belay:latest not found. Build it with docker compose build");
         }
         var compose = DockerCompose.find();
-        progress.report("starting the containers in " + DockerCompose.FILE);
+        progress.report("starting the containers in " + DockerCompose.COMPOSE_FILE);
         try {
             compose.run("up", "--detach");
             progress.report("waiting until the cluster is ready");
-            await("the cluster to be ready", () -> isReady());
+            await("the cluster to be ready", () -> areAllContainersHealthy());
             var api = ClusterApi.of(apiUrls(), Optional.of(token()), Optional.of(sslContext()));
-            for (var vm : Vm.values()) {
+            for (var vm : ChaosVm.values()) {
                 api.post("/vms", vm.specification());
                 progress.report("VM %s created".formatted(vm.vmName));
             }
-            var vms = List.of(Vm.values()).stream().map(vm -> vm.vmName).toList();
+            var vmNames = List.of(ChaosVm.values()).stream().map(vm -> vm.vmName).toList();
             return new DockerCluster(
-                    compose, ExistingCluster.of(api, new Scope(vms, NODES, Optional.of(SHELL))));
+                    compose, ExistingCluster.of(api, new Scope(vmNames, NODES, Optional.of(SHELL))));
         } catch (RuntimeException e) {
             compose.run("down", "--volumes");
             throw e;
@@ -164,7 +164,7 @@ final class DockerCluster implements TargetCluster {
                 .strip();
     }
 
-    private static boolean isReady() {
+    private static boolean areAllContainersHealthy() {
         return NODES.stream()
                 .allMatch(node ->
                         docker(
@@ -179,11 +179,11 @@ final class DockerCluster implements TargetCluster {
     private static String docker(String... args) {
         var command = new ArrayList<>(List.of("docker"));
         command.addAll(List.of(args));
-        return RemoteShell.run(command, "", DockerCompose.TIMEOUT);
+        return RemoteShell.runLocally(command, "", DockerCompose.TIMEOUT);
     }
 
     private static void await(String description, StoppableWaiter.Condition condition) {
-        if (!StoppableWaiter.awaitIgnoringStop(TIMEOUT, condition)) {
+        if (!StoppableWaiter.awaitEvenIfRunStopped(TIMEOUT, condition)) {
             throw new LabException(
                     "timed out waiting for %s after %d s"
                             .formatted(description, TIMEOUT.toSeconds()));
@@ -233,12 +233,12 @@ final class DockerCluster implements TargetCluster {
     }
 
     @Override
-    public void startAll() {
+    public void powerOnAllNodes() {
         NODES.forEach(node -> docker("start", CONTAINER_PREFIX + node));
     }
 
     @Override
-    public Duration lateFencingWindow() {
+    public Duration allowedFencingWindow() {
         return Duration.ofSeconds(20);
     }
 

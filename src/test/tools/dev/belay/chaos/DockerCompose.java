@@ -8,7 +8,7 @@ import java.util.List;
 
 /** Runs Docker Compose with Belay's compose file. */
 record DockerCompose(List<String> commandPrefix) {
-    static final String FILE =
+    static final String COMPOSE_FILE =
             Path.of(System.getProperty("belay.root", "."), "deployment/docker/compose.yaml")
                     .toString();
 
@@ -40,7 +40,7 @@ record DockerCompose(List<String> commandPrefix) {
     private boolean isAvailable() {
         try {
             // Compose version 1 cannot read the compose file.
-            return !call(List.of("version", "--short")).startsWith("1.");
+            return !runWithoutProject(List.of("version", "--short")).startsWith("1.");
         } catch (LabException e) {
             return false;
         }
@@ -49,14 +49,14 @@ record DockerCompose(List<String> commandPrefix) {
     void run(String... args) {
         // Use a separate project name, so that cleanup cannot delete the volumes of the user's own
         // cluster.
-        var allArgs = new ArrayList<>(List.of("--project-name", "belay-chaos", "--file", FILE));
+        var allArgs = new ArrayList<>(List.of("--project-name", "belay-chaos", "--file", COMPOSE_FILE));
         allArgs.addAll(List.of(args));
-        call(allArgs);
+        runWithoutProject(allArgs);
     }
 
-    private String call(List<String> args) {
+    private String runWithoutProject(List<String> args) {
         var command = new ArrayList<>(commandPrefix);
         command.addAll(args);
-        return RemoteShell.run(command, "", TIMEOUT);
+        return RemoteShell.runLocally(command, "", TIMEOUT);
     }
 }

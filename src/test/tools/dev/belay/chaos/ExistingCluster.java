@@ -17,7 +17,7 @@ import java.util.concurrent.atomic.AtomicReference;
 final class ExistingCluster implements TargetCluster {
     private static final String API_PREFIX = "/api/v1";
 
-    private static final Set<FaultKind> VM_ACTIONS =
+    private static final Set<FaultKind> VM_FAULTS =
             EnumSet.of(
                     FaultKind.VM_FORCED_STOP,
                     FaultKind.VM_SHUTDOWN,
@@ -57,10 +57,10 @@ final class ExistingCluster implements TargetCluster {
     static ExistingCluster of(ClusterApi api, Scope scope) {
         var guests = new ArrayList<Guest>();
         for (var vm : scope.vms()) {
-            var view =
+            var vmJson =
                     callApi(() -> api.get("/vms/" + vm))
                             .orElseThrow(() -> new LabException("unknown VM '" + vm + "'"));
-            var address = view.path("address").asText("");
+            var address = vmJson.path("address").asText("");
             if (address.isEmpty() || address.equals("null")) {
                 throw new LabException(
                         "VM '%s' has no address in its specification, so clients cannot reach it"
@@ -115,7 +115,7 @@ final class ExistingCluster implements TargetCluster {
 
     @Override
     public Set<FaultKind> supportedFaults() {
-        var faults = EnumSet.copyOf(VM_ACTIONS);
+        var faults = EnumSet.copyOf(VM_FAULTS);
         if (!scope.servers().isEmpty()) {
             faults.add(FaultKind.MAINTENANCE);
         }
@@ -150,15 +150,15 @@ final class ExistingCluster implements TargetCluster {
             }
         }
         var server = get(API_PREFIX + "/servers/" + node).orElseThrow();
-        var otherVms = new ArrayList<String>();
+        var vmsOutsideScope = new ArrayList<String>();
         for (var vmNames : List.of(server.path("vms"), server.path("secondaries"))) {
-            vmNames.forEach(vm -> otherVms.add(vm.asText()));
+            vmNames.forEach(vm -> vmsOutsideScope.add(vm.asText()));
         }
-        otherVms.removeAll(scope.vms());
-        if (!otherVms.isEmpty()) {
+        vmsOutsideScope.removeAll(scope.vms());
+        if (!vmsOutsideScope.isEmpty()) {
             throw new LabException(
                     "skipping %s because it also runs %s"
-                            .formatted(node, String.join(", ", otherVms)));
+                            .formatted(node, String.join(", ", vmsOutsideScope)));
         }
         if (!reservedNode.compareAndSet("", node)) {
             throw new LabException(
@@ -193,7 +193,7 @@ final class ExistingCluster implements TargetCluster {
             throw new InjectionFailedException(
                     e,
                     () -> {
-                        e.undo().run();
+                        e.undoAction().run();
                         release(node);
                     });
         } catch (RuntimeException e) {
@@ -207,7 +207,7 @@ final class ExistingCluster implements TargetCluster {
     }
 
     @Override
-    public void startAll() {
+    public void powerOnAllNodes() {
         // No supported fault powers off a node.
     }
 

@@ -46,7 +46,7 @@ final class FailureTimeline {
 
     private final List<Entry> entries = new ArrayList<>();
     private final Map<String, String> lastStatusByVm = new HashMap<>();
-    private final Map<String, ClockShift> shifts = new HashMap<>();
+    private final Map<String, ClockShift> clockShiftsByFaultId = new HashMap<>();
 
     /** The start of the run in {@code System.nanoTime()} units, which the history file uses. */
     private long startNanos;
@@ -116,17 +116,17 @@ final class FailureTimeline {
     }
 
     private void trackClockShift(Instant at, String event, String fields) {
-        var id = fields.split(" ", 2)[0];
+        var faultId = fields.split(" ", 2)[0];
         var matcher = CLOCK_FAULT.matcher(fields);
         if (event.equals("begin") && matcher.find()) {
             var offset =
                     matcher.group(1).equals("ahead")
                             ? LabCluster.CLOCK_JUMP
                             : LabCluster.CLOCK_JUMP.negated();
-            shifts.put(id, new ClockShift(matcher.group(2), offset, at, Instant.MAX));
+            clockShiftsByFaultId.put(faultId, new ClockShift(matcher.group(2), offset, at, Instant.MAX));
         } else if (event.equals("off")) {
-            shifts.computeIfPresent(
-                    id,
+            clockShiftsByFaultId.computeIfPresent(
+                    faultId,
                     (_, shift) -> new ClockShift(shift.node(), shift.offset(), shift.from(), at));
         }
     }
@@ -142,7 +142,7 @@ final class FailureTimeline {
                 }
                 var tokens = line.split(" ", 2);
                 var time =
-                        parseTime(tokens[0]).map(loggedTime -> correctClockShift(node, loggedTime));
+                        parseTime(tokens[0]).map(loggedTime -> undoClockShift(node, loggedTime));
                 at = time.orElse(at);
                 entries.add(
                         new Entry(
@@ -165,8 +165,8 @@ final class FailureTimeline {
         }
     }
 
-    private Instant correctClockShift(String node, Instant loggedTime) {
-        return shifts.values().stream()
+    private Instant undoClockShift(String node, Instant loggedTime) {
+        return clockShiftsByFaultId.values().stream()
                 .filter(shift -> shift.node().equals(node))
                 .filter(shift -> !loggedTime.minus(shift.offset()).isBefore(shift.from()))
                 .filter(shift -> !loggedTime.minus(shift.offset()).isAfter(shift.to()))

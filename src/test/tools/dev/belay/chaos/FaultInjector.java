@@ -68,41 +68,41 @@ final class FaultInjector {
     Action inject(FaultKind kind, String vm, String node) {
         return switch (kind) {
             case VM_FORCED_STOP ->
-                    InjectionFailedException.attempt(
+                    InjectionFailedException.attemptWithUndo(
                             () -> cluster.post("/api/v1/vms/" + vm + "/stop?kill=true"),
                             () -> cluster.post("/api/v1/vms/" + vm + "/start"));
             case VM_SHUTDOWN ->
-                    InjectionFailedException.attempt(
+                    InjectionFailedException.attemptWithUndo(
                             () -> cluster.post("/api/v1/vms/" + vm + "/stop"),
                             () -> cluster.post("/api/v1/vms/" + vm + "/start"));
             case LEVEL_CHANGE -> {
                 // Level changes may overlap, so always restore the VM's original level.
-                var level =
+                var originalLevel =
                         originalLevels.computeIfAbsent(vm, _ -> vmField(vm, "level").orElseThrow());
-                yield InjectionFailedException.attempt(
-                        () -> setLevel(vm, level.equals("SYSTEM") ? "RESTART" : "SYSTEM"),
-                        () -> setLevel(vm, level));
+                yield InjectionFailedException.attemptWithUndo(
+                        () -> setLevel(vm, originalLevel.equals("SYSTEM") ? "RESTART" : "SYSTEM"),
+                        () -> setLevel(vm, originalLevel));
             }
             case SWITCHOVER ->
-                    InjectionFailedException.attempt(
+                    InjectionFailedException.attemptWithUndo(
                             () -> cluster.post("/api/v1/vms/" + vm + "/switchover"), () -> {});
             case SNAPSHOT ->
-                    InjectionFailedException.attempt(
+                    InjectionFailedException.attemptWithUndo(
                             () -> diskActions.orElseThrow().snapshot(vm), () -> {});
             case BACKUP ->
-                    InjectionFailedException.attempt(
+                    InjectionFailedException.attemptWithUndo(
                             () -> diskActions.orElseThrow().backUp(vm), () -> {});
             case GROW_DISK ->
-                    InjectionFailedException.attempt(
-                            () -> diskActions.orElseThrow().grow(vm), () -> {});
+                    InjectionFailedException.attemptWithUndo(
+                            () -> diskActions.orElseThrow().growDisk(vm), () -> {});
             case REVERT -> diskActions.orElseThrow().revert(vm);
             case MAINTENANCE -> cluster.enterMaintenance(node);
             default -> cluster.inject(kind, vm, node);
         };
     }
 
-    private void setLevel(String vm, String level) {
+    private void setLevel(String vm, String newLevel) {
         cluster.post(
-                "/api/v1/vms/%s/protect?level=%s".formatted(vm, level.toLowerCase(Locale.ROOT)));
+                "/api/v1/vms/%s/protect?level=%s".formatted(vm, newLevel.toLowerCase(Locale.ROOT)));
     }
 }

@@ -46,7 +46,7 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
      * @param delay the time from the start of the round until the fault is injected
      * @param duration the time until the fault is undone
      */
-    record Step(
+    record ScheduledFault(
             FaultKind kind,
             int vmIndex,
             Role role,
@@ -55,9 +55,9 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
             Duration duration) {}
 
     /** Faults that overlap or closely follow each other. The cluster recovers between rounds. */
-    record Round(List<Step> steps) {
+    record Round(List<ScheduledFault> faults) {
         Round {
-            steps = List.copyOf(steps);
+            faults = List.copyOf(faults);
         }
     }
 
@@ -66,7 +66,7 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     private final Random random;
     private final int vmCount;
     private final List<FaultKind> kinds;
-    private final List<Combination> remaining = new ArrayList<>();
+    private final List<Combination> unusedCombinations = new ArrayList<>();
 
     FaultSchedule(long seed, int vmCount, List<FaultKind> kinds) {
         this.random = new Random(seed);
@@ -83,26 +83,26 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
     public Round next() {
         // Half of the rounds have a single fault, so that other faults cannot mask its effect.
         int count = random.nextBoolean() ? 1 : 2 + random.nextInt(MAX_FAULTS_PER_ROUND - 1);
-        var steps = new ArrayList<Step>();
+        var faults = new ArrayList<ScheduledFault>();
         for (int i = 0; i < count; i++) {
-            steps.add(randomStep(nextCombination(), i == 0));
+            faults.add(randomFault(nextCombination(), i == 0));
         }
-        return new Round(steps);
+        return new Round(faults);
     }
 
     private Combination nextCombination() {
-        if (remaining.isEmpty()) {
+        if (unusedCombinations.isEmpty()) {
             for (var kind : kinds) {
                 for (int vmIndex = 0; vmIndex < vmCount; vmIndex++) {
-                    remaining.add(new Combination(kind, vmIndex));
+                    unusedCombinations.add(new Combination(kind, vmIndex));
                 }
             }
-            Collections.shuffle(remaining, random);
+            Collections.shuffle(unusedCombinations, random);
         }
-        return remaining.removeLast();
+        return unusedCombinations.removeLast();
     }
 
-    private Step randomStep(Combination combination, boolean isFirst) {
+    private ScheduledFault randomFault(Combination combination, boolean isFirstInRound) {
         var role =
                 switch (combination.kind().target()) {
                     case GUEST -> Role.PRIMARY;
@@ -111,8 +111,8 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
                     case ANY_NODE -> Role.values()[random.nextInt(Role.values().length)];
                 };
         var trigger =
-                isFirst ? Trigger.ANY : Trigger.values()[random.nextInt(Trigger.values().length)];
-        var delay = isFirst ? Duration.ZERO : randomDuration(MAX_DELAY);
+                isFirstInRound ? Trigger.ANY : Trigger.values()[random.nextInt(Trigger.values().length)];
+        var delay = isFirstInRound ? Duration.ZERO : randomDuration(MAX_DELAY);
         var duration =
                 combination
                         .kind()
@@ -123,7 +123,7 @@ final class FaultSchedule implements Iterator<FaultSchedule.Round> {
                                                 .kind()
                                                 .maxDuration()
                                                 .minus(combination.kind().minDuration())));
-        return new Step(combination.kind(), combination.vmIndex(), role, trigger, delay, duration);
+        return new ScheduledFault(combination.kind(), combination.vmIndex(), role, trigger, delay, duration);
     }
 
     private Duration randomDuration(Duration max) {

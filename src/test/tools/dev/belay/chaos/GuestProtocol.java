@@ -25,7 +25,7 @@ interface GuestProtocol {
     @FunctionalInterface
     interface LineConsumer {
         /** Returns false to stop reading. */
-        boolean accept(long number, String line);
+        boolean accept(long lineNumber, String line);
     }
 
     /**
@@ -35,7 +35,7 @@ interface GuestProtocol {
      */
     Connection connect(String address, Workload workload, Duration timeout) throws IOException;
 
-    long lineCount(String address) throws IOException;
+    long storedLineCount(String address) throws IOException;
 
     /** Reads all lines on the guest's disk, in order. */
     void readLines(String address, LineConsumer consumer) throws IOException;

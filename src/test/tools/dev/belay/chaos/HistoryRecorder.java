@@ -30,7 +30,7 @@ final class HistoryRecorder implements AutoCloseable {
         record(System.nanoTime(), source, event, fields);
     }
 
-    synchronized void record(long nanos, String source, String event, Object... fields) {
+    synchronized void record(long timestampNanos, String source, String event, Object... fields) {
         if (closed) {
             return;
         }
@@ -39,7 +39,7 @@ final class HistoryRecorder implements AutoCloseable {
             fieldsByName.put(fields[i].toString(), fields[i + 1].toString());
         }
         try {
-            out.write(new HistoryLine(nanos, source, event, fieldsByName).format() + "\n");
+            out.write(new HistoryLine(timestampNanos, source, event, fieldsByName).format() + "\n");
         } catch (IOException e) {
             throw new UncheckedIOException("cannot write the history", e);
         }

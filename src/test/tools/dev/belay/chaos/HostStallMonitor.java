@@ -13,12 +13,12 @@ final class HostStallMonitor implements AutoCloseable {
     private static final Duration MIN_RECORDED_STALL = Duration.ofSeconds(1);
 
     private final HistoryRecorder recorder;
-    private final FileChannel file;
+    private final FileChannel probeFile;
     private final Thread thread;
 
     HostStallMonitor(HistoryRecorder recorder, Path directory) throws IOException {
         this.recorder = recorder;
-        file =
+        probeFile =
                 FileChannel.open(
                         directory.resolve("standstills"),
                         StandardOpenOption.CREATE,
@@ -28,13 +28,13 @@ final class HostStallMonitor implements AutoCloseable {
     }
 
     private void run() {
-        var bytes = ByteBuffer.allocateDirect(512);
+        var sector = ByteBuffer.allocateDirect(512);
         while (true) {
             long startNanos = System.nanoTime();
             try {
                 Thread.sleep(PROBE_INTERVAL);
-                file.write(bytes.rewind(), 0);
-                file.force(true);
+                probeFile.write(sector.rewind(), 0);
+                probeFile.force(true);
             } catch (InterruptedException | IOException e) {
                 return;
             }
@@ -53,6 +53,6 @@ final class HostStallMonitor implements AutoCloseable {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
-        file.close();
+        probeFile.close();
     }
 }

@@ -4,30 +4,30 @@ import dev.belay.chaos.TargetCluster.Action;
 
 /** Thrown when a fault or request was rejected, or its outcome is unknown. */
 final class InjectionFailedException extends RuntimeException {
-    private final transient Action undo;
+    private final transient Action undoAction;
 
     /** Creates the exception. The undo action is needed because the fault may still take effect. */
-    InjectionFailedException(RuntimeException cause, Action undo) {
+    InjectionFailedException(RuntimeException cause, Action undoAction) {
         super(cause.getMessage(), cause);
-        this.undo = undo;
+        this.undoAction = undoAction;
     }
 
-    Action undo() {
-        return undo;
+    Action undoAction() {
+        return undoAction;
     }
 
     /**
-     * Runs {@code action} and returns {@code undo}.
+     * Runs {@code action} and returns {@code undoAction}.
      *
      * @throws InjectionFailedException if the action fails. The caller must then run the
-     *     exception's {@link #undo()} action.
+     *     exception's {@link #undoAction()} action.
      */
-    static Action attempt(Action action, Action undo) {
+    static Action attemptWithUndo(Action action, Action undoAction) {
         try {
             action.run();
-            return undo;
+            return undoAction;
         } catch (RuntimeException e) {
-            throw new InjectionFailedException(e, undo);
+            throw new InjectionFailedException(e, undoAction);
         }
     }
 }

@@ -30,7 +30,7 @@ final class Installations implements AutoCloseable {
         this.directory = directory;
     }
 
-    static Installations of(List<String> nodes) {
+    static Installations install(List<String> nodes) {
         var checkout = Path.of(System.getProperty("belay.root", ".")).toAbsolutePath();
         try {
             var installations = new Installations(Files.createTempDirectory("belay-chaos"));
@@ -64,7 +64,7 @@ final class Installations implements AutoCloseable {
      * @throws LabException if the command fails or a VM does not regain its protection
      */
     void switchVersion(Lab lab, String node) {
-        var nodeDirectory = lab.config(node).getParent();
+        var configDirectory = lab.configFile(node).getParent();
         var command =
                 new ArrayList<>(
                         List.of(
@@ -73,15 +73,15 @@ final class Installations implements AutoCloseable {
                                 "exec",
                                 lab.namespace(node),
                                 "env",
-                                "PATH=" + nodeDirectory + ":" + System.getenv("PATH"),
+                                "PATH=" + configDirectory + ":" + System.getenv("PATH"),
                                 directory.resolve(node).resolve("belay").toString(),
                                 "update",
                                 "--anyway",
                                 "--timeout",
                                 UPDATE_TIMEOUT_SECONDS,
                                 "--api",
-                                lab.api(node).toString()));
-        if (isUpdated(node)) {
+                                lab.apiUri(node).toString()));
+        if (runsBuildUnderTest(node)) {
             command.add("--back");
         }
         run(command);
@@ -91,7 +91,7 @@ final class Installations implements AutoCloseable {
      * Returns whether the node runs this build. The symlinks are authoritative, because an update
      * command can fail after it has switched the version.
      */
-    private boolean isUpdated(String node) {
+    private boolean runsBuildUnderTest(String node) {
         var nodeDirectory = directory.resolve(node);
         try {
             return nodeDirectory

@@ -85,7 +85,7 @@ final class LabCluster implements TargetCluster {
      * @param lease the lease duration, or empty for the default
      */
     record Layout(
-            int servers,
+            int serverCount,
             boolean withDebianVm,
             boolean withLibvirt,
             ClusterChange change,
@@ -113,7 +113,7 @@ final class LabCluster implements TargetCluster {
         var change = layout.change();
 
         var options =
-                LabOptions.of(LAB_NAME, layout.servers(), 1)
+                LabOptions.of(LAB_NAME, layout.serverCount(), 1)
                         .withStartupTimeout(TIMEOUT)
                         .withSettings(layout.settings())
                         .withFakeClock(true)
@@ -128,7 +128,7 @@ final class LabCluster implements TargetCluster {
                     progress);
         }
         progress.report("installing the last release alongside this build");
-        var installations = Installations.of(options.nodes());
+        var installations = Installations.install(options.nodeNames());
         try {
             return start(
                     installations.applyTo(options), Optional.of(installations), layout, progress);
@@ -170,7 +170,7 @@ final class LabCluster implements TargetCluster {
 
     private static Guest createAdoptedGuest(Lab lab) {
         var server = new LibvirtServer(lab, lab.servers().getFirst());
-        var address = server.install("adopted", "/var/lib/libvirt/images/adopted.qcow2", "");
+        var address = server.defineVm("adopted", "/var/lib/libvirt/images/adopted.qcow2", "");
         server.run(server.belayCommand("vm adopt adopted --mirror"));
         lab.post("/api/v1/vms/adopted/start");
         lab.awaitGuest(address, TIMEOUT);
@@ -233,7 +233,7 @@ final class LabCluster implements TargetCluster {
         var undo = inject(FaultKind.POWER_LOSS, "", server);
         // Wait until the server is fenced. Before that, a VM could be assigned to it, and would
         // then be stuck until the server returns (safety.md 20).
-        if (!StoppableWaiter.awaitIgnoringStop(TIMEOUT, () -> isFenced(server))) {
+        if (!StoppableWaiter.awaitEvenIfRunStopped(TIMEOUT, () -> isFenced(server))) {
             throw new LabException(server + " was not fenced after its power cut");
         }
         return undo;
@@ -270,13 +270,13 @@ final class LabCluster implements TargetCluster {
                 yield () -> {};
             }
             case NODE_KILLED -> {
-                lab.crash(node);
+                lab.crashNodeProcess(node);
                 yield () -> {};
             }
             case POWER_LOSS -> {
                 // SIGKILL does not take effect while a process is blocked on a hung disk.
                 lab.repair(node, ComponentFault.Component.DISK);
-                lab.kill(node);
+                lab.cutPower(node);
                 yield () -> lab.start(node);
             }
             case PROCESSES_KILLED -> {
@@ -296,16 +296,16 @@ final class LabCluster implements TargetCluster {
             case INBOUND_BLOCKED -> cutNetwork(node, Direction.IN);
             case OUTBOUND_BLOCKED -> cutNetwork(node, Direction.OUT);
             case PEER_LINK_CUT -> {
-                lab.cut(node, peerOf(vm, node), Direction.BOTH);
-                yield () -> lab.heal(node);
+                lab.cutNetwork(node, peerOf(vm, node), Direction.BOTH);
+                yield () -> lab.healNetwork(node);
             }
             case LOW_BANDWIDTH -> {
                 lab.limitBandwidth(node, LOW_BANDWIDTH_MBPS);
-                yield () -> lab.heal(node);
+                yield () -> lab.healNetwork(node);
             }
             case PACKET_LOSS -> {
                 lab.addPacketLoss(node);
-                yield () -> lab.heal(node);
+                yield () -> lab.healNetwork(node);
             }
             case CLOCK_AHEAD -> shiftClock(node, CLOCK_JUMP);
             case CLOCK_BEHIND -> shiftClock(node, CLOCK_JUMP.negated());
@@ -319,14 +319,14 @@ final class LabCluster implements TargetCluster {
             case UPDATE_NODE -> {
                 // An update is rejected while a node is down.
                 boolean _ =
-                        StoppableWaiter.awaitIgnoringStop(
+                        StoppableWaiter.awaitEvenIfRunStopped(
                                 READY_TIMEOUT, () -> lab.status().isReady());
-                yield InjectionFailedException.attempt(
+                yield InjectionFailedException.attemptWithUndo(
                         () -> installations.orElseThrow().switchVersion(lab, node), () -> {});
             }
-            case ADD_SERVER -> InjectionFailedException.attempt(this::addServer, () -> {});
+            case ADD_SERVER -> InjectionFailedException.attemptWithUndo(this::addServer, () -> {});
             case REMOVE_SERVER ->
-                    InjectionFailedException.attempt(() -> removeServer(node), () -> {});
+                    InjectionFailedException.attemptWithUndo(() -> removeServer(node), () -> {});
             case VM_FORCED_STOP,
                     VM_SHUTDOWN,
                     LEVEL_CHANGE,
@@ -344,15 +344,15 @@ final class LabCluster implements TargetCluster {
         if (lab.servers().size() >= MAX_SERVERS) {
             throw new LabException("the lab already has the maximum number of servers");
         }
-        lab.join();
+        lab.addServer();
     }
 
     /** Removes a server, after adding a replacement if only two are left. */
     private void removeServer(String server) {
         if (lab.servers().size() == 2) {
-            lab.join();
+            lab.addServer();
         }
-        lab.leave(server);
+        lab.removeServer(server);
     }
 
     private String peerOf(String vm, String node) {
@@ -373,17 +373,17 @@ final class LabCluster implements TargetCluster {
     }
 
     private Action cutNetwork(String node, Direction direction) {
-        lab.cut(node, direction);
-        return () -> lab.heal(node);
+        lab.cutNetwork(node, direction);
+        return () -> lab.healNetwork(node);
     }
 
     private Action failComponent(String node, ComponentFault fault) {
-        lab.fail(node, fault);
+        lab.injectFault(node, fault);
         return () -> lab.repair(node, fault.component());
     }
 
     @Override
-    public void startAll() {
+    public void powerOnAllNodes() {
         lab.nodes().forEach(lab::start);
     }
 
@@ -396,7 +396,7 @@ final class LabCluster implements TargetCluster {
     public void saveLogs(Path directory) throws IOException {
         for (var node : lab.nodes()) {
             Files.copy(
-                    lab.log(node),
+                    lab.logFile(node),
                     directory.resolve(node + ".log"),
                     StandardCopyOption.REPLACE_EXISTING);
         }

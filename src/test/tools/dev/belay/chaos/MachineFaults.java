@@ -105,7 +105,7 @@ final class MachineFaults {
     }
 
     private Action filterPackets(String node, String inputRule, String outputRule) {
-        return InjectionFailedException.attempt(
+        return InjectionFailedException.attemptWithUndo(
                 () ->
                         shell.run(
                                 node,

@@ -10,33 +10,33 @@ import java.util.Optional;
 /** A raw socket that sends and receives ARP frames on one network interface. It requires root. */
 final class PacketSocket implements AutoCloseable {
     private static final int AF_PACKET = 17;
-    private static final short ARP = 0x0806;
+    private static final short ETH_P_ARP = 0x0806;
     private static final int SOL_PACKET = 263;
-    private static final int ADD_MEMBERSHIP = 1;
-    private static final int IGNORE_OUTGOING = 23;
-    private static final short PROMISCUOUS = 1;
+    private static final int PACKET_ADD_MEMBERSHIP = 1;
+    private static final int PACKET_IGNORE_OUTGOING = 23;
+    private static final short PACKET_MR_PROMISC = 1;
     private static final int MAX_FRAME_BYTES = 128;
     private static final ByteBuffer NO_DESTINATION = ByteBuffer.allocate(0);
 
     private final KernelSocket socket;
 
     PacketSocket(int interfaceIndex, Duration receiveTimeout) throws IOException {
-        socket = KernelSocket.open(AF_PACKET, Short.reverseBytes(ARP));
+        socket = KernelSocket.open(AF_PACKET, Short.reverseBytes(ETH_P_ARP));
         try {
             socket.setReceiveTimeout(receiveTimeout);
             socket.bind(
                     nativeStruct(20)
                             .putShort((short) AF_PACKET)
-                            .putShort(Short.reverseBytes(ARP))
+                            .putShort(Short.reverseBytes(ETH_P_ARP))
                             .putInt(interfaceIndex)
                             .clear());
             // ArpProber uses made-up sender MAC addresses, so the replies arrive only in
             // promiscuous mode.
             socket.setOption(
                     SOL_PACKET,
-                    ADD_MEMBERSHIP,
-                    nativeStruct(16).putInt(interfaceIndex).putShort(PROMISCUOUS).clear());
-            socket.setOption(SOL_PACKET, IGNORE_OUTGOING, nativeStruct(4).putInt(1).clear());
+                    PACKET_ADD_MEMBERSHIP,
+                    nativeStruct(16).putInt(interfaceIndex).putShort(PACKET_MR_PROMISC).clear());
+            socket.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, nativeStruct(4).putInt(1).clear());
         } catch (IOException e) {
             socket.close();
             throw e;

@@ -42,17 +42,17 @@ record RemoteShell(List<String> template) {
         var command = new ArrayList<String>();
         template.forEach(arg -> command.add(arg.replace(PLACEHOLDER, machine)));
         command.addAll(List.of("bash", "-s"));
-        return run(command, script, TIMEOUT);
+        return runLocally(command, script, TIMEOUT);
     }
 
-    static String run(List<String> command, String input, Duration timeout) {
+    static String runLocally(List<String> command, String input, Duration timeout) {
         try {
             var process = new ProcessBuilder(command).redirectErrorStream(true).start();
             var output =
                     CompletableFuture.supplyAsync(
                             () -> readText(process.getInputStream()), Thread::startVirtualThread);
-            try (var in = process.getOutputStream()) {
-                in.write(input.getBytes(UTF_8));
+            try (var stdin = process.getOutputStream()) {
+                stdin.write(input.getBytes(UTF_8));
             } catch (IOException _) {
                 // The command exited without reading all input. Its exit code is checked below.
             }

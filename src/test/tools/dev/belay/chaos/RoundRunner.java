@@ -1,7 +1,7 @@
 package dev.belay.chaos;
 
 import dev.belay.chaos.FaultSchedule.Round;
-import dev.belay.chaos.FaultSchedule.Step;
+import dev.belay.chaos.FaultSchedule.ScheduledFault;
 import dev.belay.chaos.FaultSchedule.Trigger;
 import dev.belay.lab.LabException;
 import dev.belay.lab.LabOptions.ProgressListener;
@@ -61,7 +61,7 @@ final class RoundRunner {
     boolean run(Round round) {
         var roundStartNanos = System.nanoTime();
         var threads = new ArrayList<Thread>();
-        for (var step : round.steps()) {
+        for (var step : round.faults()) {
             threads.add(
                     Thread.ofPlatform()
                             .name(step.kind().label())
@@ -77,35 +77,35 @@ final class RoundRunner {
      */
     void awaitStableProtection() {
         statusPoller.reset();
-        waiter.await(RECOVERY_TIMEOUT, () -> statusPoller.allProtectedFor(STABLE_PERIOD));
+        waiter.await(RECOVERY_TIMEOUT, () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD));
     }
 
-    private void runStep(Step step, long roundStartNanos) {
+    private void runStep(ScheduledFault step, long roundStartNanos) {
         var vm = vms.get(step.vmIndex());
         waiter.sleep(step.delay().minusNanos(System.nanoTime() - roundStartNanos));
         waiter.await(TRIGGER_TIMEOUT, () -> isTriggered(step.trigger(), vm));
         if (waiter.isStopped()) {
             return;
         }
-        long id = attemptedFaults.incrementAndGet();
+        long faultId = attemptedFaults.incrementAndGet();
         var node = "";
         TargetCluster.Action undo = () -> {};
         try {
             node = awaitNodeWithRole(step.role(), vm);
-            recordStart(id, step, vm, node);
+            recordBegin(faultId, step, vm, node);
             undo = injector.inject(step.kind(), vm, node);
-            recorder.record("chaos", "on", "id", id);
+            recorder.record("chaos", "on", "id", faultId);
             waiter.sleep(step.duration());
         } catch (InjectionFailedException e) {
             // The cluster may legitimately reject a request.
-            undo = e.undo();
+            undo = e.undoAction();
             rejectedFaults.incrementAndGet();
-            recorder.record("chaos", "refused", "id", id, "text", String.valueOf(e.getMessage()));
+            recorder.record("chaos", "refused", "id", faultId, "text", String.valueOf(e.getMessage()));
         } catch (LabException e) {
             rejectedFaults.incrementAndGet();
-            recorder.record("chaos", "refused", "id", id, "text", String.valueOf(e.getMessage()));
+            recorder.record("chaos", "refused", "id", faultId, "text", String.valueOf(e.getMessage()));
         } finally {
-            undoFault(undo, id);
+            undoFault(undo, faultId);
         }
     }
 
@@ -128,19 +128,19 @@ final class RoundRunner {
         return node.get();
     }
 
-    private void recordStart(long id, Step step, String vm, String node) {
+    private void recordBegin(long faultId, ScheduledFault step, String vm, String node) {
         progress.report("%s, %s (%s)".formatted(step.kind().label(), node, vm));
         if (FaultSchedule.targetsGuest(step.kind())) {
             recorder.record(
-                    "chaos", "begin", "id", id, "kind", step.kind().label(), "on", node, "vm", vm);
+                    "chaos", "begin", "id", faultId, "kind", step.kind().label(), "on", node, "vm", vm);
         } else if (step.kind() == FaultKind.CPU_LOAD || step.kind() == FaultKind.ADD_SERVER) {
-            recorder.record("chaos", "begin", "id", id, "kind", step.kind().label(), "about", vm);
+            recorder.record("chaos", "begin", "id", faultId, "kind", step.kind().label(), "about", vm);
         } else {
             recorder.record(
                     "chaos",
                     "begin",
                     "id",
-                    id,
+                    faultId,
                     "kind",
                     step.kind().label(),
                     "on",
@@ -152,12 +152,12 @@ final class RoundRunner {
         }
     }
 
-    private void undoFault(TargetCluster.Action undo, long id) {
-        var undone = StoppableWaiter.retry(RECOVERY_TIMEOUT, undo);
+    private void undoFault(TargetCluster.Action undo, long faultId) {
+        var undone = StoppableWaiter.retryIgnoringStop(RECOVERY_TIMEOUT, undo);
         if (!undone) {
-            progress.report("NOT REPAIRED: fault %d, see the history".formatted(id));
+            progress.report("NOT REPAIRED: fault %d, see the history".formatted(faultId));
         }
-        recorder.record("chaos", undone ? "off" : "stuck", "id", id);
+        recorder.record("chaos", undone ? "off" : "stuck", "id", faultId);
     }
 
     private boolean isTriggered(Trigger trigger, String vm) {
@@ -172,20 +172,20 @@ final class RoundRunner {
 
     private boolean awaitRecovery() {
         // Overlapping faults may have left a node powered off.
-        cluster.startAll();
-        var fencingWindow = cluster.lateFencingWindow();
+        cluster.powerOnAllNodes();
+        var fencingWindow = cluster.allowedFencingWindow();
         for (long attemptsLeft = fencingWindow.dividedBy(POWER_ON_INTERVAL);
                 attemptsLeft > 0;
                 attemptsLeft--) {
             if (waiter.await(
-                    POWER_ON_INTERVAL, () -> statusPoller.allProtectedFor(STABLE_PERIOD))) {
+                    POWER_ON_INTERVAL, () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD))) {
                 return true;
             }
-            cluster.startAll();
+            cluster.powerOnAllNodes();
         }
         return waiter.await(
                 RECOVERY_TIMEOUT.minus(fencingWindow),
-                () -> statusPoller.allProtectedFor(STABLE_PERIOD));
+                () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD));
     }
 
     private static void join(Thread thread) {

@@ -73,11 +73,11 @@ final class RunPidFile implements AutoCloseable {
         if (!Files.exists(file)) {
             return Optional.empty();
         }
-        var text = Files.readString(file);
-        return Optional.of(text.split(" ", 2)[0])
+        var storedIdentity = Files.readString(file);
+        return Optional.of(storedIdentity.split(" ", 2)[0])
                 .filter(pid -> pid.matches("[0-9]{1,9}"))
                 .flatMap(pid -> ProcessHandle.of(Long.parseLong(pid)))
-                .filter(handle -> identityOf(handle).equals(text));
+                .filter(handle -> identityOf(handle).equals(storedIdentity));
     }
 
     @Override

@@ -42,13 +42,13 @@ final class StoppableWaiter {
         return poll(timeout, () -> isStopped() || condition.holds()) && !isStopped();
     }
 
-    static boolean awaitIgnoringStop(Duration timeout, Condition condition) {
+    static boolean awaitEvenIfRunStopped(Duration timeout, Condition condition) {
         return poll(timeout, condition);
     }
 
     /** Retries an action until it succeeds, and returns false on timeout. */
-    static boolean retry(Duration timeout, TargetCluster.Action action) {
-        return awaitIgnoringStop(
+    static boolean retryIgnoringStop(Duration timeout, TargetCluster.Action action) {
+        return awaitEvenIfRunStopped(
                 timeout,
                 () -> {
                     try {
@@ -61,9 +61,9 @@ final class StoppableWaiter {
     }
 
     private static boolean poll(Duration timeout, Condition condition) {
-        var deadline = System.nanoTime() + timeout.toNanos();
+        var deadlineNanos = System.nanoTime() + timeout.toNanos();
         while (!condition.holds()) {
-            if (System.nanoTime() > deadline) {
+            if (System.nanoTime() > deadlineNanos) {
                 return false;
             }
             try {

@@ -82,7 +82,7 @@ interface TargetCluster extends AutoCloseable {
     /** Evacuates the server, and returns the action that reactivates it. */
     default Action enterMaintenance(String server) {
         reserve(server);
-        return InjectionFailedException.attempt(
+        return InjectionFailedException.attemptWithUndo(
                 () -> post("/api/v1/servers/" + server + "/maintenance"),
                 () -> {
                     post("/api/v1/servers/" + server + "/activate");
@@ -100,14 +100,14 @@ interface TargetCluster extends AutoCloseable {
     Action takeOutOfService(String server);
 
     /** Powers on every node. */
-    void startAll();
+    void powerOnAllNodes();
 
     /**
      * Returns how long after a fault the cluster may still fence (power off) a server. A server
      * that is powered off within this window is restarted. A server that is powered off later stays
      * off, so that the history check reports it.
      */
-    default Duration lateFencingWindow() {
+    default Duration allowedFencingWindow() {
         return Duration.ZERO;
     }
 

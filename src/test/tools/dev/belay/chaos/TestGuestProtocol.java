@@ -67,7 +67,7 @@ final class TestGuestProtocol implements GuestProtocol {
     }
 
     @Override
-    public long lineCount(String address) throws IOException {
+    public long storedLineCount(String address) throws IOException {
         try (var diskService = connect(address, Workload.WRITE_TO_DISK, DISK_READ_TIMEOUT)) {
             var reply = diskService.request("?");
             if (!reply.matches("[0-9]+ .*")) {

@@ -45,32 +45,32 @@ final class VmStatusPoller implements AutoCloseable {
         }
     }
 
-    private void recordStatuses(JsonNode views) {
-        for (var view : views) {
-            var vm = view.path("name").asText();
+    private void recordStatuses(JsonNode vmsJson) {
+        for (var vmJson : vmsJson) {
+            var vm = vmJson.path("name").asText();
             if (!vms.contains(vm)) {
                 continue;
             }
-            if (!view.path("current").asBoolean(true)) {
+            if (!vmJson.path("current").asBoolean(true)) {
                 // The responding node is isolated, so its status is stale.
                 latestByVm.remove(vm);
                 continue;
             }
-            var state = view.path("state").asText();
-            var protection = view.path("protection").asText();
+            var state = vmJson.path("state").asText();
+            var protection = vmJson.path("protection").asText();
             recorder.record(
                     "api",
                     "claim",
                     "vm",
                     vm,
                     "level",
-                    view.path("level").asText(),
+                    vmJson.path("level").asText(),
                     "protection",
                     protection,
                     "state",
                     state,
                     "on",
-                    view.path("primary").asText());
+                    vmJson.path("primary").asText());
             latestByVm.compute(
                     vm,
                     (_, status) ->
@@ -92,12 +92,12 @@ final class VmStatusPoller implements AutoCloseable {
         return status != null && states.contains(status.state());
     }
 
-    boolean allProtectedFor(Duration duration) {
-        var cutoff = System.nanoTime() - duration.toNanos();
+    boolean haveAllVmsBeenProtectedFor(Duration duration) {
+        var cutoffNanos = System.nanoTime() - duration.toNanos();
         return vms.stream()
                 .map(latestByVm::get)
                 .allMatch(status ->
-                        status != null && status.isProtected() && status.sinceNanos() < cutoff);
+                        status != null && status.isProtected() && status.sinceNanos() < cutoffNanos);
     }
 
     @Override

@@ -22,14 +22,14 @@ final class BreadthFirstSearch {
 
     record Result(
             int depth,
-            long states,
-            long steps,
+            long stateCount,
+            long stepCount,
             boolean complete,
             Optional<RandomWalk.Violation> violation) {}
 
     private record PathNode(@Nullable PathNode parent, Step step) {}
 
-    private record Candidate(World world, @Nullable PathNode pathNode) {}
+    private record FrontierEntry(World world, @Nullable PathNode pathNode) {}
 
     private record StateKey(int[] componentIds) {
         @Override
@@ -43,7 +43,7 @@ final class BreadthFirstSearch {
         }
     }
 
-    private final Map<Object, Integer> componentIds = new HashMap<>();
+    private final Map<Object, Integer> idsByComponent = new HashMap<>();
     private final Set<StateKey> visited = new HashSet<>();
     private final List<Step> setupSteps = new ArrayList<>();
     private final int maxDepth;
@@ -67,40 +67,40 @@ final class BreadthFirstSearch {
         var world = new World(config, false);
         var stepper = new Stepper(world, setupSteps);
         initialState.setUp(world, stepper);
-        stepper.take(Step.of(Verb.LIMIT_MESSAGES, config.maxMessages()));
+        stepper.take(Step.of(Verb.LIMIT_MESSAGES, config.maxMessagesInFlight()));
         world.faultBudget = maxFaults;
-        List<Candidate> frontier = List.of(new Candidate(world, null));
-        visited.add(key(world));
-        for (int level = 1; level <= maxDepth; level++) {
-            var nextFrontier = new ArrayList<Candidate>();
-            for (var candidate : frontier) {
-                var violation = expand(candidate, nextFrontier);
+        List<FrontierEntry> frontier = List.of(new FrontierEntry(world, null));
+        visited.add(stateKey(world));
+        for (int depth = 1; depth <= maxDepth; depth++) {
+            var nextFrontier = new ArrayList<FrontierEntry>();
+            for (var entry : frontier) {
+                var violation = expand(entry, nextFrontier);
                 if (violation.isPresent()) {
-                    return new Result(level, visited.size(), stepCount, false, violation);
+                    return new Result(depth, visited.size(), stepCount, false, violation);
                 }
                 if (visited.size() > maxStates) {
                     return new Result(
-                            level - 1, visited.size(), stepCount, false, Optional.empty());
+                            depth - 1, visited.size(), stepCount, false, Optional.empty());
                 }
-                reportProgress(level);
+                reportProgress(depth);
             }
             frontier = nextFrontier;
         }
         return new Result(maxDepth, visited.size(), stepCount, true, checkLiveness(frontier));
     }
 
-    private Optional<RandomWalk.Violation> checkLiveness(List<Candidate> deepest) {
+    private Optional<RandomWalk.Violation> checkLiveness(List<FrontierEntry> deepest) {
         int stride = 1 + deepest.size() / LIVENESS_SAMPLES;
         for (int i = 0; i < deepest.size(); i += stride) {
-            var candidate = deepest.get(i);
-            var world = candidate.world().copy();
+            var entry = deepest.get(i);
+            var world = entry.world().copy();
             var recoverySteps = new ArrayList<Step>();
             var scheduler = new FairScheduler(world, new Stepper(world, recoverySteps));
             scheduler.takeStep(Verb.LIMIT_MESSAGES, World.MAX_MESSAGES);
             try {
                 scheduler.converge(scheduler::repairAllFaults);
             } catch (InvariantViolationException e) {
-                var path = path(candidate.pathNode());
+                var path = stepsTo(entry.pathNode());
                 path.addAll(recoverySteps);
                 return Optional.of(
                         new RandomWalk.Violation(String.valueOf(e.getMessage()), path, true));
@@ -110,10 +110,10 @@ final class BreadthFirstSearch {
     }
 
     private Optional<RandomWalk.Violation> expand(
-            Candidate candidate, List<Candidate> nextFrontier) {
-        for (var step : EnabledSteps.of(candidate.world())) {
-            var world = candidate.world().copy();
-            var pathNode = new PathNode(candidate.pathNode(), step);
+            FrontierEntry entry, List<FrontierEntry> nextFrontier) {
+        for (var step : EnabledSteps.of(entry.world())) {
+            var world = entry.world().copy();
+            var pathNode = new PathNode(entry.pathNode(), step);
             stepCount++;
             try {
                 if (!new Stepper(world).take(step)) {
@@ -122,19 +122,19 @@ final class BreadthFirstSearch {
             } catch (InvariantViolationException e) {
                 return Optional.of(
                         new RandomWalk.Violation(
-                                String.valueOf(e.getMessage()), path(pathNode), false));
+                                String.valueOf(e.getMessage()), stepsTo(pathNode), false));
             }
             if (EnabledSteps.isFault(step)) {
                 world.faultBudget--;
             }
-            if (visited.add(key(world))) {
-                nextFrontier.add(new Candidate(world, pathNode));
+            if (visited.add(stateKey(world))) {
+                nextFrontier.add(new FrontierEntry(world, pathNode));
             }
         }
         return Optional.empty();
     }
 
-    private List<Step> path(@Nullable PathNode last) {
+    private List<Step> stepsTo(@Nullable PathNode last) {
         var steps = new ArrayList<Step>();
         for (var pathNode = last; pathNode != null; pathNode = pathNode.parent()) {
             steps.addFirst(pathNode.step());
@@ -147,9 +147,9 @@ final class BreadthFirstSearch {
         return setupSteps.size();
     }
 
-    private StateKey key(World world) {
+    private StateKey stateKey(World world) {
         var components = WorldKeys.of(world);
-        var messages = WorldKeys.messages(world);
+        var messages = WorldKeys.messageKeys(world);
         var key = new int[components.size() + messages.size()];
         int i = 0;
         for (var component : components) {
@@ -164,15 +164,15 @@ final class BreadthFirstSearch {
     }
 
     private int intern(Object component) {
-        return componentIds.computeIfAbsent(component, _ -> componentIds.size());
+        return idsByComponent.computeIfAbsent(component, _ -> idsByComponent.size());
     }
 
-    private void reportProgress(int level) {
+    private void reportProgress(int depth) {
         long now = System.nanoTime();
         if (now - lastReportNanos > 2_000_000_000L) {
             lastReportNanos = now;
             progress.accept(
-                    "depth %d: %,d states, %,d steps".formatted(level, visited.size(), stepCount));
+                    "depth %d: %,d states, %,d steps".formatted(depth, visited.size(), stepCount));
         }
     }
 }

@@ -12,11 +12,11 @@ final class CounterexampleSearch {
     /**
      * A violation and how it was found.
      *
-     * @param steps the number of steps in all walks until the violation
+     * @param totalStepCount the number of steps in all walks until the violation
      * @param trace the steps that reproduce the violation. The trace is shortened unless it shows a
      *     liveness violation.
      */
-    record Counterexample(long seed, long steps, String violation, Trace trace) {}
+    record Counterexample(long seed, long totalStepCount, String violation, Trace trace) {}
 
     private CounterexampleSearch() {}
 
@@ -29,18 +29,18 @@ final class CounterexampleSearch {
      */
     static WorldConfig configFor(Set<Rule> disabledRules) {
         var level =
-                disabledRules.stream().anyMatch(rule -> rule.level() == ProtectionLevel.SYSTEM)
+                disabledRules.stream().anyMatch(rule -> rule.minLevel() == ProtectionLevel.SYSTEM)
                         ? ProtectionLevel.SYSTEM
                         : ProtectionLevel.RESTART;
         if (disabledRules.contains(Rule.NO_LEASE_PROOF_IN_LOCKSTEP)) {
             // This violation needs both servers of a lockstep VM to be fenced without a fence
             // agent. They are fenced only if each also runs another VM, and if the remaining nodes
             // still form a quorum.
-            return WorldConfig.of(4, 3, level, disabledRules).withHardware(false, false);
+            return WorldConfig.of(4, 3, level, disabledRules).withFenceAgentsAndSharedDisks(false, false);
         }
         return WorldConfig.of(2, 1, level, disabledRules)
-                .withHardware(true, disabledRules.contains(Rule.DISK_LOCK))
-                .withOperator(disabledRules.contains(Rule.USE_FENCED_SERVER_LEASE_DURATION));
+                .withFenceAgentsAndSharedDisks(true, disabledRules.contains(Rule.DISK_LOCK))
+                .withOperatorChanges(disabledRules.contains(Rule.USE_FENCED_SERVER_LEASE_DURATION));
     }
 
     /**
@@ -49,25 +49,25 @@ final class CounterexampleSearch {
      * @param shouldContinue called before each walk with the number of steps taken so far
      */
     static Optional<Counterexample> search(
-            WorldConfig config, long firstSeed, int stepsPerRun, LongPredicate shouldContinue) {
+            WorldConfig config, long firstSeed, int stepsPerWalk, LongPredicate shouldContinue) {
         long stepsTaken = 0;
-        for (long runSeed = firstSeed; shouldContinue.test(stepsTaken); runSeed++) {
-            var walk = new RandomWalk(config, runSeed);
-            var violation = walk.run(stepsPerRun);
+        for (long seed = firstSeed; shouldContinue.test(stepsTaken); seed++) {
+            var walk = new RandomWalk(config, seed);
+            var violation = walk.run(stepsPerWalk);
             stepsTaken += walk.stepCount();
             if (violation.isPresent()) {
-                return Optional.of(toCounterexample(config, runSeed, stepsTaken, violation.get()));
+                return Optional.of(toCounterexample(config, seed, stepsTaken, violation.get()));
             }
         }
         return Optional.empty();
     }
 
     private static Counterexample toCounterexample(
-            WorldConfig config, long seed, long steps, RandomWalk.Violation violation) {
+            WorldConfig config, long seed, long totalStepCount, RandomWalk.Violation violation) {
         var trace = Trace.of(config, true, violation);
         return new Counterexample(
                 seed,
-                steps,
+                totalStepCount,
                 violation.message(),
                 trace.checksLiveness() ? trace : trace.shortened(violation.message()));
     }
@@ -77,7 +77,7 @@ final class CounterexampleSearch {
     }
 
     /** Returns the rules whose lowest applicable protection level is {@code level}. */
-    static List<Rule> rules(ProtectionLevel level) {
-        return Arrays.stream(Rule.values()).filter(rule -> rule.level() == level).toList();
+    static List<Rule> rulesIntroducedAt(ProtectionLevel level) {
+        return Arrays.stream(Rule.values()).filter(rule -> rule.minLevel() == level).toList();
     }
 }

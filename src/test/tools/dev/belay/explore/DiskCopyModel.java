@@ -30,17 +30,17 @@ final class DiskCopyModel {
      * @param unacknowledgedWrites a bit mask with one bit per write
      */
     record Contents(boolean stale, int unacknowledgedWrites) {
-        boolean missesAny(int required) {
-            return (required & ~unacknowledgedWrites) != 0;
+        boolean lacksAny(int writes) {
+            return (writes & ~unacknowledgedWrites) != 0;
         }
 
-        Contents with(int added) {
-            return new Contents(stale, unacknowledgedWrites | added);
+        Contents withWrites(int writes) {
+            return new Contents(stale, unacknowledgedWrites | writes);
         }
 
         Contents acknowledge(int acknowledged) {
             return new Contents(
-                    stale || missesAny(acknowledged), unacknowledgedWrites & ~acknowledged);
+                    stale || lacksAny(acknowledged), unacknowledgedWrites & ~acknowledged);
         }
     }
 
@@ -93,7 +93,7 @@ final class DiskCopyModel {
     // Server operations
 
     /** Prepares a copy for booting, and returns false if it is incomplete or missing. */
-    boolean prepareBoot(int server, int vm, DiskHistory history, boolean mergeOverlays) {
+    boolean tryPrepareBoot(int server, int vm, DiskHistory history, boolean mergeOverlays) {
         if (history.hasRun() && copies[server][vm] == null) {
             return false;
         }
@@ -113,7 +113,7 @@ final class DiskCopyModel {
      * Empties a copy for a new sync. Returns false if the command is stale, because the copy was
      * already synced at this or a later epoch.
      */
-    boolean recreate(int server, int vm, Epoch epoch) {
+    boolean tryResetForSync(int server, int vm, Epoch epoch) {
         var syncedEpoch = syncedEpochs[server][vm];
         if (syncedEpoch != null && !epoch.isAfter(syncedEpoch)) {
             return false;
@@ -168,7 +168,7 @@ final class DiskCopyModel {
         }
         if (copy.guestView().unacknowledgedWrites() == 0 && usedBits != -1) {
             int bit = Integer.lowestOneBit(~usedBits);
-            var guestView = copy.guestView().with(bit);
+            var guestView = copy.guestView().withWrites(bit);
             boolean hasOverlay = copy.marker() == Marker.UNMERGED_OVERLAY;
             copies[server][vm] =
                     new DiskCopy(guestView, hasOverlay ? copy.base() : guestView, copy.marker());
@@ -181,7 +181,7 @@ final class DiskCopyModel {
         copies[secondary][vm] =
                 new DiskCopy(
                         copy.guestView(),
-                        copy.base().with(copyOn(primary, vm).guestView().unacknowledgedWrites()),
+                        copy.base().withWrites(copyOn(primary, vm).guestView().unacknowledgedWrites()),
                         copy.marker());
     }
 
@@ -191,7 +191,7 @@ final class DiskCopyModel {
         int writes = copyOn(primary, vm).guestView().unacknowledgedWrites();
         copies[secondary][vm] =
                 new DiskCopy(
-                        copy.guestView().with(writes), copy.base().with(writes), copy.marker());
+                        copy.guestView().withWrites(writes), copy.base().withWrites(writes), copy.marker());
     }
 
     /**
@@ -242,14 +242,14 @@ final class DiskCopyModel {
 
     List<Object> stateKey() {
         var parts = new ArrayList<Object>();
-        for (var row : copies) {
-            parts.addAll(Arrays.asList(row));
+        for (var serverRow : copies) {
+            parts.addAll(Arrays.asList(serverRow));
         }
-        for (var row : syncedEpochs) {
-            parts.addAll(Arrays.asList(row));
+        for (var serverRow : syncedEpochs) {
+            parts.addAll(Arrays.asList(serverRow));
         }
-        for (boolean flag : hasAcknowledgedWrites) {
-            parts.add(flag);
+        for (boolean acknowledged : hasAcknowledgedWrites) {
+            parts.add(acknowledged);
         }
         return parts;
     }

@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.Step.Verb;
 import java.util.ArrayList;
@@ -19,9 +19,9 @@ final class EnabledPairSteps {
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 steps.add(Step.of(Verb.CHECK_REPLICATION, server.index, i));
                 boolean writeMayStayUnacknowledged =
-                        !server.hypervisor.isActive(world, server.hypervisor.qemus.get(i))
-                                || server.hypervisor.qemus.get(i).role().isPrimary()
-                                || server.hypervisor.qemus.get(i).role().waitsForMirror();
+                        !server.hypervisor.isVisibleToClients(world, server.hypervisor.qemus.get(i))
+                                || server.hypervisor.qemus.get(i).role().isLockstepPrimary()
+                                || server.hypervisor.qemus.get(i).role().needsMirrorToAcknowledgeWrites();
                 if (writeMayStayUnacknowledged) {
                     steps.add(Step.of(Verb.WRITE, server.index, i));
                 }
@@ -70,14 +70,14 @@ final class EnabledPairSteps {
     }
 
     private static boolean areReplicasHealthy(World world, VmState state) {
-        var runRights = new ArrayList<>(RunRights.current(state).stream().toList());
-        RunRights.secondary(state).ifPresent(runRights::add);
-        for (var runRight : runRights) {
-            int serverIndex = world.config.serverIndex(runRight.server());
+        var replicaIds = new ArrayList<>(ReplicaIds.current(state).stream().toList());
+        ReplicaIds.secondary(state).ifPresent(replicaIds::add);
+        for (var replicaId : replicaIds) {
+            int serverIndex = world.config.serverIndex(replicaId.server());
             var server = world.servers[serverIndex];
-            if (!server.hypervisor.isRunning(runRight)
-                    || server.hasProblem(runRight)
-                    || !world.journal.mayGrant(serverIndex, runRight.incarnation())) {
+            if (!server.hypervisor.isRunning(replicaId)
+                    || server.hasProblem(replicaId)
+                    || !world.journal.mayGrantLeaseTo(serverIndex, replicaId.incarnation())) {
                 return false;
             }
         }

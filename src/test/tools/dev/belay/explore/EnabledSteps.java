@@ -97,7 +97,7 @@ final class EnabledSteps {
 
     private void addNormalSteps() {
         add(Verb.TICK);
-        for (var envelope : world.network) {
+        for (var envelope : world.messagesInFlight) {
             if (world.isDeliverable(envelope)) {
                 add(Verb.DELIVER, envelope.id());
             }
@@ -106,19 +106,19 @@ final class EnabledSteps {
             add(Verb.REFRESH_VIEW);
         }
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
-            int instanceCount = world.instanceCount(world.entityId(entityIndex));
+            int instanceCount = world.entityInstanceCount(world.entityId(entityIndex));
             if (instanceCount == 0) {
                 add(Verb.RECOVER, entityIndex, 0);
             }
-            for (int instance = 0; instance < instanceCount; instance++) {
-                if (needsRetry(entityIndex, instance)) {
-                    add(Verb.RETRY, entityIndex, instance);
+            for (int instanceIndex = 0; instanceIndex < instanceCount; instanceIndex++) {
+                if (needsRetry(entityIndex, instanceIndex)) {
+                    add(Verb.RETRY, entityIndex, instanceIndex);
                 }
                 var entity =
                         Objects.requireNonNull(
-                                world.instance(world.entityId(entityIndex), instance));
+                                world.entityInstance(world.entityId(entityIndex), instanceIndex));
                 for (int timer = 0; timer < entity.timers.size(); timer++) {
-                    add(Verb.FIRE_TIMER, entityIndex, instance, timer);
+                    add(Verb.FIRE_TIMER, entityIndex, instanceIndex, timer);
                 }
             }
         }
@@ -146,7 +146,7 @@ final class EnabledSteps {
             boolean hasStoppedQemu = false;
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 var qemu = server.hypervisor.qemus.get(i);
-                hasStoppedQemu |= qemu.isStopped();
+                hasStoppedQemu |= qemu.isSuspendedOrPaused();
                 if (qemu.watchdog() == QemuModel.WatchdogState.STOPPED) {
                     add(Verb.CONTINUE_WATCHDOG, serverIndex, i);
                 }
@@ -182,11 +182,11 @@ final class EnabledSteps {
 
     private boolean isAdmitted(ServerModel server) {
         return server.incarnationState instanceof IncarnationState.Serving(var incarnation)
-                && world.journal.mayGrant(server.index, incarnation);
+                && world.journal.mayGrantLeaseTo(server.index, incarnation);
     }
 
     private boolean hasLeaseReplyInFlight(int serverIndex) {
-        for (var envelope : world.network) {
+        for (var envelope : world.messagesInFlight) {
             if (envelope.message() instanceof Message.LeaseReply reply
                     && reply.server() == serverIndex) {
                 return true;
@@ -196,27 +196,27 @@ final class EnabledSteps {
     }
 
     /** Returns whether the entity instance has pending actions or an outdated state. */
-    private boolean needsRetry(int entityIndex, int instance) {
+    private boolean needsRetry(int entityIndex, int instanceIndex) {
         var entityId = world.entityId(entityIndex);
-        var entity = Objects.requireNonNull(world.instance(entityId, instance));
+        var entity = Objects.requireNonNull(world.entityInstance(entityId, instanceIndex));
         if (world.viewSequenceNrs[entityIndex] > entity.sequenceNr) {
             return true;
         }
         if (world.config.hasPairs() && entity.state instanceof VmState vm) {
             return EnabledPairSteps.needsRetry(world, vm);
         }
-        if (!(entity.state instanceof VmState.Running(_, var runRight))) {
+        if (!(entity.state instanceof VmState.Running(_, var replicaId))) {
             return entityId.isVm()
                     && !(entity.state instanceof VmState.Stopped
                             || entity.state instanceof VmState.Absent);
         }
-        int serverIndex = world.config.serverIndex(runRight.server());
-        return !world.servers[serverIndex].hypervisor.isRunning(runRight)
-                || !world.journal.mayGrant(serverIndex, runRight.incarnation());
+        int serverIndex = world.config.serverIndex(replicaId.server());
+        return !world.servers[serverIndex].hypervisor.isRunning(replicaId)
+                || !world.journal.mayGrantLeaseTo(serverIndex, replicaId.incarnation());
     }
 
     private void addFaults() {
-        for (var envelope : world.network) {
+        for (var envelope : world.messagesInFlight) {
             if (world.isDeliverable(envelope)) {
                 add(Verb.DUPLICATE_MESSAGE, envelope.id());
                 if (envelope.message() instanceof Message.ToVm
@@ -233,7 +233,7 @@ final class EnabledSteps {
             }
         }
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
-            if (world.instanceCount(world.entityId(entityIndex)) == 1) {
+            if (world.entityInstanceCount(world.entityId(entityIndex)) == 1) {
                 for (int node = 0; node < world.jvmStates.length; node++) {
                     add(Verb.RECOVER, entityIndex, node);
                 }
@@ -261,7 +261,7 @@ final class EnabledSteps {
         for (var server : world.servers) {
             addServerFaults(server);
         }
-        if (world.config.hasOperator()) {
+        if (world.config.allowsOperatorChanges()) {
             add(Verb.DISARM);
         }
         if (world.config.hasPairs()) {
@@ -280,7 +280,7 @@ final class EnabledSteps {
         add(Verb.REPORT_UNREACHABLE, serverIndex, 0, AppendOutcome.DELAYED.ordinal());
         add(Verb.POWER_OFF, serverIndex);
         add(Verb.LEAVE, serverIndex);
-        if (world.config.hasOperator()) {
+        if (world.config.allowsOperatorChanges()) {
             add(Verb.SET_LEASE_DURATION, serverIndex, 0);
             add(Verb.SET_LEASE_DURATION, serverIndex, 1);
         }
@@ -296,11 +296,11 @@ final class EnabledSteps {
                 add(Verb.COMPLETE_OPERATION, serverIndex, workIndex, 2);
             }
         }
-        int replicaCount = server.hypervisor.qemus.size();
-        if (replicaCount > 0) {
+        int qemuCount = server.hypervisor.qemus.size();
+        if (qemuCount > 0) {
             add(Verb.SUSPEND, serverIndex);
         }
-        for (int i = 0; i < replicaCount; i++) {
+        for (int i = 0; i < qemuCount; i++) {
             add(Verb.STOP_QEMU, serverIndex, i);
             add(Verb.KILL_QEMU, serverIndex, i);
             add(Verb.STOP_WATCHDOG, serverIndex, i);

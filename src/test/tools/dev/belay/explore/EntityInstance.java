@@ -67,7 +67,7 @@ final class EntityInstance {
      * @return 1 for the current ID, -1 for an earlier ID, or 0 if the server is already fenced
      */
     private int normalizedSuspicionId(ServerAction.AwaitLeaseExpiry leaseWait) {
-        if (leaseWait.suspicionId() == ServerAction.AwaitLeaseExpiry.FENCED) {
+        if (leaseWait.suspicionId() == ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID) {
             return 0;
         }
         return state instanceof ServerState.Suspect suspect
@@ -76,14 +76,14 @@ final class EntityInstance {
                 : -1;
     }
 
-    List<Object> stateKey(int clock, int eventsBehind) {
+    List<Object> stateKey(int currentTick, int unappliedEventCount) {
         Set<Timer> relativeTimers = new HashSet<>();
         for (var timer : timers) {
-            int dueTick = Math.max(0, timer.dueTick() - clock);
+            int remainingTicks = Math.max(0, timer.dueTick() - currentTick);
             relativeTimers.add(
                     timer.key() instanceof ServerAction.AwaitLeaseExpiry leaseWait
-                            ? new Timer("lease", normalizedSuspicionId(leaseWait), dueTick)
-                            : new Timer(timer.key(), timer.input(), dueTick));
+                            ? new Timer("lease", normalizedSuspicionId(leaseWait), remainingTicks)
+                            : new Timer(timer.key(), timer.input(), remainingTicks));
         }
         var normalizedState =
                 state instanceof dev.belay.decision.vm.state.VmState vm
@@ -92,7 +92,7 @@ final class EntityInstance {
         return List.of(
                 entityId,
                 node,
-                eventsBehind,
+                unappliedEventCount,
                 Objects.requireNonNull(normalizedState),
                 relativeTimers,
                 fenceAgentCalledFor);

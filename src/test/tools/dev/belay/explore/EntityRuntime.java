@@ -20,7 +20,7 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.Message.EntityId;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import java.time.Duration;
 import java.util.List;
@@ -147,21 +147,21 @@ final class EntityRuntime {
                 world.unreachableSince[entity.entityId.index()] = -1;
             }
         }
-        checkReplay(entity);
+        checkStateMatchesJournal(entity);
         world.trace(() ->
                 "%s: %s: %s"
                         .formatted(
                                 world.name(entity.entityId),
                                 TraceFormat.describe(input),
-                                TraceFormat.transition(before, entity.state)));
+                                TraceFormat.describeTransition(before, entity.state)));
         if (!actsBeforeCommit) {
             actions.forEach(action -> execute(entity, action));
         }
-        events.forEach(event -> executeUnsafeActions(entity, event));
+        events.forEach(event -> promoteWrongReplicaIfRuleDisabled(entity, event));
     }
 
     /** Executes an additional, unsafe action if the rule that forbids it is disabled. */
-    private void executeUnsafeActions(EntityInstance entity, Object event) {
+    private void promoteWrongReplicaIfRuleDisabled(EntityInstance entity, Object event) {
         switch (event) {
             case VmEvent.SoloGranted(_, var winner, var loser, _)
                     when !config.isEnabled(Rule.SINGLE_WINNER) ->
@@ -174,7 +174,7 @@ final class EntityRuntime {
     }
 
     /** Checks that an entity's state matches the journal's state at the same sequence number. */
-    private void checkReplay(EntityInstance entity) {
+    private void checkStateMatchesJournal(EntityInstance entity) {
         if (entity.sequenceNr == world.journal.sequenceNr(entity.entityId)
                 && !entity.state.equals(world.journal.state(entity.entityId))) {
             throw new InvariantViolationException(
@@ -214,7 +214,7 @@ final class EntityRuntime {
                             .formatted(
                                     world.name(entityId),
                                     world.nodeName(node),
-                                    TraceFormat.state(entity.state)));
+                                    TraceFormat.describeState(entity.state)));
         }
         resendPendingActions(entity);
     }
@@ -229,7 +229,7 @@ final class EntityRuntime {
         }
     }
 
-    void retry(EntityInstance entity) {
+    void retryPendingWork(EntityInstance entity) {
         if (world.viewSequenceNrs[world.entityIndex(entity.entityId)] > entity.sequenceNr) {
             stopEntity(entity, "Tick", "another coordinator has written to the cluster log");
         } else if (entity.entityId.isVm() && entity.state instanceof VmState.Absent) {
@@ -245,7 +245,7 @@ final class EntityRuntime {
      */
     void onServerUnreachable(EntityInstance entity, AppendOutcome outcome) {
         int server = entity.entityId.index();
-        var live = ServerState.live((ServerState) entity.state);
+        var live = ServerState.asLive((ServerState) entity.state);
         if (live.isEmpty()) {
             return;
         }
@@ -343,7 +343,7 @@ final class EntityRuntime {
         int serverCount = 0;
         int lostCount = 1;
         for (int i = 0; i < config.servers().size(); i++) {
-            if (!(world.journal.server(i) instanceof ServerState.Unknown)) {
+            if (!(world.journal.serverState(i) instanceof ServerState.Unknown)) {
                 serverCount++;
                 if (i != server && (!world.isRunning(i + 1) || world.isIsolated(i + 1))) {
                     lostCount++;
@@ -353,7 +353,7 @@ final class EntityRuntime {
         boolean mustSuspendFencing = lostCount >= 2 && lostCount * 2 > serverCount;
         int reportedLostCount = config.isEnabled(Rule.NO_MASS_FENCING) ? lostCount : 1;
         var incarnation = live.server().incarnation();
-        boolean wasLive = ServerState.live(world.journal.server(server)).isPresent();
+        boolean wasLive = ServerState.asLive(world.journal.serverState(server)).isPresent();
         handler.accept(
                 new ServerInput.Lost(
                         incarnation,
@@ -363,20 +363,20 @@ final class EntityRuntime {
                         world.disarmPeriod.isEmpty(),
                         UnreachablePairs.hostsOnlyUnreachablePairs(
                                 live,
-                                vm -> world.journal.vm(config.vmIndex(vm)),
+                                vm -> world.journal.vmState(config.vmIndex(vm)),
                                 this::isUnreachable),
                         fencingMode(entity),
                         entity.sequenceNr + 1));
         if (mustSuspendFencing
                 && wasLive
-                && ServerState.live(world.journal.server(server)).isEmpty()) {
+                && ServerState.asLive(world.journal.serverState(server)).isEmpty()) {
             throw new InvariantViolationException(
                     "%s is fenced although %d of %d servers vanished at once"
                             .formatted(config.servers().get(server), lostCount, serverCount));
         }
     }
 
-    private boolean isUnreachable(RunRight replica) {
+    private boolean isUnreachable(ReplicaId replica) {
         int server = config.serverIndex(replica.server());
         return (!world.isRunning(server + 1) || world.isIsolated(server + 1))
                 && world.journal.latestIncarnation(server).equals(replica.incarnation());
@@ -397,11 +397,11 @@ final class EntityRuntime {
         var name = config.vms().get(vm);
         switch (action) {
             case VmAction.Reserve(var server, var epoch, var memoryMiB) ->
-                    sendToServer(entity, server, new ServerInput.Reserve(name, epoch, memoryMiB));
+                    sendToServerEntity(entity, server, new ServerInput.Reserve(name, epoch, memoryMiB));
             case VmAction.Release(var server, var upTo) ->
-                    sendToServer(entity, server, new ServerInput.Release(name, upTo));
+                    sendToServerEntity(entity, server, new ServerInput.Release(name, upTo));
             case VmAction.CheckIncarnation(var server, var incarnation) ->
-                    sendToServer(
+                    sendToServerEntity(
                             entity,
                             server,
                             new ServerInput.QueryIncarnationStatus(name, incarnation));
@@ -414,7 +414,7 @@ final class EntityRuntime {
                     world.send(
                             entity.node,
                             new Message.CommandToNode(
-                                    config.serverIndex(command.runRight().server()), command));
+                                    config.serverIndex(command.replicaId().server()), command));
             case VmAction.ScheduleBackOffEnd(var delay, var epoch) ->
                     startTimer(entity, action, new VmInput.BackOffElapsed(epoch), delay);
             case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
@@ -429,19 +429,19 @@ final class EntityRuntime {
                             action,
                             new VmInput.HandOver(primary, secondary, userRequested),
                             timeout);
-            case VmAction.ScheduleVouchExpiry(var peer) ->
+            case VmAction.ScheduleDeadlineExtensionExpiry(var peer) ->
                     entity.startTimer(
                             action,
-                            new VmInput.PeerVouchExpired(peer),
+                            new VmInput.DeadlineExtensionExpired(peer),
                             world.clocks[entity.node] + config.leaseWaitTicks());
             case VmAction.SchedulePriorityTimeout(var timeout, var epoch) ->
                     startTimer(entity, action, new VmInput.PriorityWaitElapsed(epoch), timeout);
-            case VmAction.ScheduleStabilized(var delay, var epoch) ->
+            case VmAction.ScheduleFailureCountReset(var delay, var epoch) ->
                     startTimer(entity, action, new VmInput.Stabilized(epoch), delay);
         }
     }
 
-    private void sendToServer(EntityInstance entity, ServerName server, ServerInput input) {
+    private void sendToServerEntity(EntityInstance entity, ServerName server, ServerInput input) {
         world.send(entity.node, new Message.ToServer(config.serverIndex(server), input));
     }
 
@@ -454,7 +454,7 @@ final class EntityRuntime {
         int server = entity.entityId.index();
         switch (action) {
             case ServerAction.NotifyAdmitted(var admitted) ->
-                    world.send(entity.node, new Message.Welcome(server, admitted));
+                    world.send(entity.node, new Message.Admission(server, admitted));
             case ServerAction.RequestCleanup(_, var upTo, var fenced) ->
                     sendToNode(entity, new IncarnationInput.CleanUp(upTo, fenced));
             case ServerAction.AwaitLeaseExpiry leaseWait -> awaitLeaseExpiry(entity, leaseWait);
@@ -513,7 +513,7 @@ final class EntityRuntime {
     }
 
     /** Makes the hypervisor report a disk failure or a guest panic. */
-    void reportProblem(ServerModel server, QemuModel qemu, boolean isDiskFailure) {
+    void reportDiskFailureOrPanic(ServerModel server, QemuModel qemu, boolean isDiskFailure) {
         if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN && !qemu.starting()) {
             if (isDiskFailure) {
                 new PairModel(world, server).onDiskFailure(qemu);
@@ -525,27 +525,27 @@ final class EntityRuntime {
     /** Reports that the guest powered off while its QEMU process keeps running. */
     void onGuestPoweredOff(ServerModel server, QemuModel qemu) {
         if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN) {
-            var runRight = qemu.runRight();
+            var replicaId = qemu.replicaId();
             server.pendingWork.add(
                     new PendingWork.Notify(
                             new ReplicaInput.ProblemDetected(
-                                    runRight, new VmInput.LockstepGuestPoweredOff(runRight))));
+                                    replicaId, new VmInput.LockstepGuestPoweredOff(replicaId))));
         }
     }
 
     private static ReplicaInput problemInput(QemuModel qemu, boolean isDiskFailure) {
-        var runRight = qemu.runRight();
+        var replicaId = qemu.replicaId();
         if (!isDiskFailure) {
-            return new ReplicaInput.ProblemDetected(runRight, new VmInput.GuestPanicked(runRight));
+            return new ReplicaInput.ProblemDetected(replicaId, new VmInput.GuestPanicked(replicaId));
         }
         return new ReplicaInput.ProblemDetected(
-                runRight,
-                qemu.role() instanceof QemuRole.Borrowing(var lender, _)
-                        ? new VmInput.PeerLost(runRight, lender, "a write did not reach its disk")
-                        : new VmInput.DiskFailed(runRight, "root", "it is broken"));
+                replicaId,
+                qemu.role() instanceof QemuRole.BorrowingDisks(var diskLender, _)
+                        ? new VmInput.PeerLost(replicaId, diskLender, "a write did not reach its disk")
+                        : new VmInput.DiskFailed(replicaId, "root", "it is broken"));
     }
 
     EntityInstance entity(EntityId entityId, int instanceIndex) {
-        return Objects.requireNonNull(world.instance(entityId, instanceIndex));
+        return Objects.requireNonNull(world.entityInstance(entityId, instanceIndex));
     }
 }

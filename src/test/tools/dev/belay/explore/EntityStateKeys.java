@@ -30,23 +30,23 @@ final class EntityStateKeys {
             case VmState.Stopped s -> new VmState.Stopped(vm);
             case VmState.Waiting s -> new VmState.Waiting(vm, s.refusals());
             case VmState.Placing s -> new VmState.Placing(vm, s.candidate(), s.refusals());
-            case VmState.Starting s -> new VmState.Starting(vm, s.runRight());
-            case VmState.Running s -> new VmState.Running(vm, s.runRight());
+            case VmState.Starting s -> new VmState.Starting(vm, s.replicaId());
+            case VmState.Running s -> new VmState.Running(vm, s.replicaId());
             case VmState.Pairing s ->
-                    new VmState.Pairing(vm, s.runRight(), s.candidate(), s.refusals());
+                    new VmState.Pairing(vm, s.replicaId(), s.candidate(), s.refusals());
             case VmState.Syncing s ->
                     new VmState.Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
             case VmState.Lockstep s -> new VmState.Lockstep(vm, s.primary(), s.secondary());
             case VmState.GoingSolo s -> new VmState.GoingSolo(vm, s.winner(), s.loser());
             case VmState.Stopping s ->
-                    new VmState.Stopping(vm, s.runRight(), s.kill(), s.restartElsewhere());
+                    new VmState.Stopping(vm, s.replicaId(), s.kill(), s.restartElsewhere());
             case VmState.FailingOver s -> new VmState.FailingOver(vm, s.lostReplica());
-            case VmState.BackingOff s -> new VmState.BackingOff(vm, s.lastRunRight(), s.delay());
+            case VmState.BackingOff s -> new VmState.BackingOff(vm, s.lastReplicaId(), s.delay());
         };
     }
 
     /** Returns the state with additional servers marked as having up-to-date disk copies. */
-    static VmState withUpToDateServers(VmState.Present state, Set<ServerName> extraServers) {
+    static VmState withExtraUpToDateServers(VmState.Present state, Set<ServerName> extraServers) {
         var vm = state.vm();
         var servers = new HashSet<>(vm.upToDateServers());
         servers.addAll(extraServers);
@@ -56,16 +56,16 @@ final class EntityStateKeys {
     private static Vm withoutDiagnostics(Vm vm) {
         Optional<Failover> failover =
                 vm.failover()
-                        .map(f ->
+                        .map(activeFailover ->
                                 new Failover(
                                         0,
                                         "",
-                                        f.from(),
+                                        activeFailover.from(),
                                         Optional.empty(),
                                         java.time.Instant.EPOCH,
                                         Optional.empty(),
                                         List.of()));
-        return vm.withFailureHistory(new Vm.FailureHistory(vm.failures(), 0, failover, List.of()))
+        return vm.withFailureHistory(new Vm.FailureHistory(vm.consecutiveFailures(), 0, failover, List.of()))
                 .withDiskState(
                         vm.diskState().withDiskHistory(vm.diskHistory().withoutOrphanedDisks()))
                 .withProblem(Optional.empty());

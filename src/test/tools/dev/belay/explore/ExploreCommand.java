@@ -72,13 +72,13 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--servers",
             paramLabel = "K",
             description = "Number of servers in random runs, 2 to 8. Default: ${DEFAULT-VALUE}.")
-    private int servers = 3;
+    private int randomRunServers = 3;
 
     @Option(
             names = "--vms",
             paramLabel = "K",
             description = "Number of VMs in random runs, 1 to 8. Default: ${DEFAULT-VALUE}.")
-    private int vms = 2;
+    private int randomRunVms = 2;
 
     @Option(
             names = "--depth",
@@ -128,7 +128,7 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--operator",
             description =
                     "Occasionally change the servers' lease terms and disarm automatic failover.")
-    private boolean withOperator;
+    private boolean withOperatorChanges;
 
     @Option(names = "--shared", description = "Use shared disks.")
     private boolean sharedDisks;
@@ -146,7 +146,7 @@ public final class ExploreCommand implements Callable<Integer> {
             names = "--each-rule",
             description =
                     "Disable each rule in turn and print a shortened trace of the resulting violation.")
-    private boolean eachRule;
+    private boolean disableEachRule;
 
     @Option(
             names = "--replay",
@@ -163,14 +163,14 @@ public final class ExploreCommand implements Callable<Integer> {
         if (!traceToReplay.isEmpty()) {
             return replay();
         }
-        if (servers < 2
-                || servers > WorldConfig.MAX_SERVERS_OR_VMS
-                || vms < 1
-                || vms > WorldConfig.MAX_SERVERS_OR_VMS) {
+        if (randomRunServers < 2
+                || randomRunServers > WorldConfig.MAX_SERVERS_OR_VMS
+                || randomRunVms < 1
+                || randomRunVms > WorldConfig.MAX_SERVERS_OR_VMS) {
             throw new CommandLine.ParameterException(
                     spec.commandLine(),
                     "The explorer supports 2 to 8 servers and 1 to 8 VMs, not %d and %d"
-                            .formatted(servers, vms));
+                            .formatted(randomRunServers, randomRunVms));
         }
         if ((level == ProtectionLevel.SYSTEM || mirrored) && sharedDisks) {
             throw new CommandLine.ParameterException(
@@ -178,11 +178,11 @@ public final class ExploreCommand implements Callable<Integer> {
                     "--shared cannot be used at level system or with --mirrored, where each server has its own disk copy");
         }
         var out = spec.commandLine().getOut();
-        if (eachRule) {
-            return disableEachRule();
+        if (disableEachRule) {
+            return searchWithEachRuleDisabled();
         }
         disabledRules.forEach(
-                rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.ruleNumbers()));
+                rule -> out.printf("off: %s (safety.md %s)%n", rule, rule.safetyDocSections()));
         return (depth == 0 || searchExhaustively()) && (maxSteps == 0 || searchRandomly()) ? 0 : 1;
     }
 
@@ -190,9 +190,9 @@ public final class ExploreCommand implements Callable<Integer> {
      * Disables one rule at a time and prints the resulting violation. The table in
      * docs/developer/explorer.md is based on this output.
      */
-    private int disableEachRule() {
+    private int searchWithEachRuleDisabled() {
         for (var rule :
-                mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rules(level)) {
+                mirrored ? CounterexampleSearch.mirrorRules() : CounterexampleSearch.rulesIntroducedAt(level)) {
             var disabled = EnumSet.of(rule);
             var config =
                     mirrored
@@ -207,15 +207,15 @@ public final class ExploreCommand implements Callable<Integer> {
                                     "%s (%s): %d steps; seed %d, after %,d steps: %s%n    %s"
                                             .formatted(
                                                     rule,
-                                                    rule.ruleNumbers(),
+                                                    rule.safetyDocSections(),
                                                     example.trace().steps().size(),
                                                     example.seed(),
-                                                    example.steps(),
+                                                    example.totalStepCount(),
                                                     example.violation(),
                                                     example.trace()))
                             .orElse(
                                     "%s (%s): no violation in %,d steps"
-                                            .formatted(rule, rule.ruleNumbers(), maxSteps)));
+                                            .formatted(rule, rule.safetyDocSections(), maxSteps)));
         }
         return 0;
     }
@@ -237,7 +237,7 @@ public final class ExploreCommand implements Callable<Integer> {
     }
 
     private boolean searchExhaustively(InitialState initialState) {
-        var config = config(2, 1).withCoarseTicks();
+        var config = worldConfig(2, 1).withCoarseTicks();
         var search = new BreadthFirstSearch(depth, maxStates, this::print);
         long startNanos = System.nanoTime();
         var result = search.run(config, initialState, maxFaults);
@@ -247,9 +247,9 @@ public final class ExploreCommand implements Callable<Integer> {
                                 initialState.description(),
                                 result.depth(),
                                 maxFaults,
-                                result.states(),
-                                result.steps(),
-                                perSecond(result.states(), startNanos),
+                                result.stateCount(),
+                                result.stepCount(),
+                                perSecond(result.stateCount(), startNanos),
                                 result.complete() || result.violation().isPresent()
                                         ? ""
                                         : ", stopped at the --states limit"));
@@ -259,12 +259,12 @@ public final class ExploreCommand implements Callable<Integer> {
         return result.violation().isEmpty();
     }
 
-    private WorldConfig config(int serverCount, int vmCount) {
+    private WorldConfig worldConfig(int serverCount, int vmCount) {
         return WorldConfig.of(serverCount, vmCount, level, WorldConfig.toRuleSet(disabledRules))
-                .withHardware(!noFenceAgents, sharedDisks)
+                .withFenceAgentsAndSharedDisks(!noFenceAgents, sharedDisks)
                 .withMirrors(mirrored)
                 .withMaintenance(withMaintenance)
-                .withOperator(withOperator);
+                .withOperatorChanges(withOperatorChanges);
     }
 
     private static long perSecond(long count, long startNanos) {
@@ -272,27 +272,27 @@ public final class ExploreCommand implements Callable<Integer> {
     }
 
     private boolean searchRandomly() {
-        var config = config(servers, vms);
+        var config = worldConfig(randomRunServers, randomRunVms);
         long startNanos = System.nanoTime();
         long stepsTaken = 0;
-        long run = 0;
-        while (stepsTaken < maxSteps && run < maxRuns) {
-            var walk = new RandomWalk(config, seed + run);
+        long runCount = 0;
+        while (stepsTaken < maxSteps && runCount < maxRuns) {
+            var walk = new RandomWalk(config, seed + runCount);
             var violation = walk.run(stepsPerRun);
             stepsTaken += walk.stepCount();
             if (violation.isPresent()) {
-                print("seed %d".formatted(seed + run));
+                print("seed %d".formatted(seed + runCount));
                 reportViolation(Trace.of(config, true, violation.get()), violation.get());
                 return false;
             }
-            run++;
+            runCount++;
             long now = System.nanoTime();
             if (now - lastReportNanos > 2_000_000_000L) {
                 lastReportNanos = now;
                 print(
                         "random: %,d runs, %,d of %,d steps, %,d steps per second"
                                 .formatted(
-                                        run,
+                                        runCount,
                                         stepsTaken,
                                         maxSteps,
                                         perSecond(stepsTaken, startNanos)));
@@ -301,14 +301,14 @@ public final class ExploreCommand implements Callable<Integer> {
         print(
                 "random runs with %d servers and %d VMs at level %s%s from seed %d: %,d runs, %,d steps, %,d steps per second; all invariants held"
                         .formatted(
-                                servers,
-                                vms,
+                                randomRunServers,
+                                randomRunVms,
                                 level,
                                 (mirrored ? " with mirrored disks" : "")
                                         + (withMaintenance ? " with maintenance" : "")
-                                        + (withOperator ? " with an operator" : ""),
+                                        + (withOperatorChanges ? " with an operator" : ""),
                                 seed,
-                                run,
+                                runCount,
                                 stepsTaken,
                                 perSecond(stepsTaken, startNanos)));
         return true;

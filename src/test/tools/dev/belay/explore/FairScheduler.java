@@ -104,7 +104,7 @@ final class FairScheduler {
     }
 
     private boolean isQuarantined(int server) {
-        return world.journal.server(server) instanceof ServerState.Registered registered
+        return world.journal.serverState(server) instanceof ServerState.Registered registered
                 && registered.failures().quarantined();
     }
 
@@ -126,7 +126,7 @@ final class FairScheduler {
 
     private boolean areAllReplicated() {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
-            if (!Invariants.isReplicated(world.journal.vm(vm))) {
+            if (!Invariants.isReplicated(world.journal.vmState(vm))) {
                 return false;
             }
         }
@@ -166,7 +166,7 @@ final class FairScheduler {
         if (world.now % 2 == 0) {
             for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
                 for (int instance = 0;
-                        instance < world.instanceCount(world.entityId(entityIndex));
+                        instance < world.entityInstanceCount(world.entityId(entityIndex));
                         instance++) {
                     takeStep(Verb.RETRY, entityIndex, instance);
                 }
@@ -177,9 +177,9 @@ final class FairScheduler {
             stepPairs();
         }
         completeFenceAgentCalls();
-        settle();
+        drainMessagesAndWork();
         fireTimers();
-        settle();
+        drainMessagesAndWork();
         takeStep(Verb.TICK);
     }
 
@@ -187,10 +187,10 @@ final class FairScheduler {
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
             // Keep only one instance, as Pekko sharding does. The surviving instance may have stale
             // state.
-            if (world.instanceCount(world.entityId(entityIndex)) > 1) {
+            if (world.entityInstanceCount(world.entityId(entityIndex)) > 1) {
                 takeStep(Verb.STOP, entityIndex, 0);
             }
-            var entity = world.instance(world.entityId(entityIndex), 0);
+            var entity = world.entityInstance(world.entityId(entityIndex), 0);
             if (entity != null && !world.reachesQuorum(entity.node)) {
                 takeStep(Verb.STOP, entityIndex, 0);
                 entity = null;
@@ -208,7 +208,7 @@ final class FairScheduler {
             int node = server.nodeIndex();
             boolean isReachable = world.isRunning(node) && !world.isIsolated(node);
             unreachableTicks[server.index] = isReachable ? 0 : unreachableTicks[server.index] + 1;
-            var state = world.journal.server(server.index);
+            var state = world.journal.serverState(server.index);
             if (isReachable && state instanceof ServerState.Suspect) {
                 takeStep(Verb.REPORT_REACHABLE, server.index, 0);
             }
@@ -217,7 +217,7 @@ final class FairScheduler {
                             ? RESTART_GRACE_FACTOR * detectionTicks
                             : detectionTicks;
             if (unreachableTicks[server.index] >= timeoutTicks
-                    && ServerState.live(state).isPresent()) {
+                    && ServerState.asLive(state).isPresent()) {
                 takeStep(Verb.REPORT_UNREACHABLE, server.index, 0);
             }
         }
@@ -259,7 +259,7 @@ final class FairScheduler {
     }
 
     /** Delivers all messages and completes all pending operations. */
-    private void settle() {
+    private void drainMessagesAndWork() {
         int deliveredCount = 0;
         boolean progressed = true;
         while (progressed && deliveredCount < MAX_DELIVERIES) {
@@ -276,7 +276,7 @@ final class FairScheduler {
                     }
                 }
             }
-            for (var envelope : List.copyOf(world.network)) {
+            for (var envelope : List.copyOf(world.messagesInFlight)) {
                 if (takeStep(Verb.DELIVER, envelope.id())) {
                     deliveredCount++;
                     progressed = true;
@@ -302,7 +302,7 @@ final class FairScheduler {
 
     private void recoverStoppedEntities() {
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
-            if (world.instanceCount(world.entityId(entityIndex)) == 0) {
+            if (world.entityInstanceCount(world.entityId(entityIndex)) == 0) {
                 recoverEntities();
                 return;
             }
@@ -313,7 +313,7 @@ final class FairScheduler {
         for (int entityIndex = 0; entityIndex < world.entityCount(); entityIndex++) {
             EntityId id = world.entityId(entityIndex);
             for (int timer = 0; ; timer++) {
-                var entity = world.instance(id, 0);
+                var entity = world.entityInstance(id, 0);
                 if (entity == null || entity.timers.size() <= timer) {
                     break;
                 }

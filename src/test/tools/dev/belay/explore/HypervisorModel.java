@@ -6,7 +6,7 @@ import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.decision.server.IncarnationInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -23,7 +23,7 @@ final class HypervisorModel {
     final List<QemuModel> qemus;
 
     /** The replicas that exited while the node process was down. */
-    final Set<RunRight> unreportedExits;
+    final Set<ReplicaId> unreportedExits;
 
     private final ServerModel server;
 
@@ -39,18 +39,18 @@ final class HypervisorModel {
         unreportedExits = new HashSet<>(other.unreportedExits);
     }
 
-    boolean isRunning(RunRight runRight) {
+    boolean isRunning(ReplicaId replicaId) {
         for (var qemu : qemus) {
-            if (qemu.runRight().equals(runRight) && !qemu.starting()) {
+            if (qemu.replicaId().equals(replicaId) && !qemu.starting()) {
                 return true;
             }
         }
         return false;
     }
 
-    @Nullable QemuModel find(RunRight runRight) {
+    @Nullable QemuModel find(ReplicaId replicaId) {
         for (var qemu : qemus) {
-            if (qemu.runRight().equals(runRight)) {
+            if (qemu.replicaId().equals(replicaId)) {
                 return qemu;
             }
         }
@@ -58,12 +58,12 @@ final class HypervisorModel {
     }
 
     void update(QemuModel updated) {
-        qemus.replaceAll(qemu -> qemu.runRight().equals(updated.runRight()) ? updated : qemu);
+        qemus.replaceAll(qemu -> qemu.replicaId().equals(updated.replicaId()) ? updated : qemu);
     }
 
     /** Returns whether the guest is running and its output reaches the network. */
-    boolean isActive(World world, QemuModel qemu) {
-        return !qemu.isStopped()
+    boolean isVisibleToClients(World world, QemuModel qemu) {
+        return !qemu.isSuspendedOrPaused()
                 && isOutputOpen(world, qemu)
                 && (qemu.role() instanceof QemuRole.Alone
                         || new PairModel(world, server).emitsOutput(qemu));
@@ -82,10 +82,10 @@ final class HypervisorModel {
                 && !server.config.isEnabled(Rule.ENFORCE_LEASE_IN_LOCKSTEP);
     }
 
-    void extendDeadlines(World world, Incarnation incarnation, int deadline) {
-        boolean extendsAll = !server.config.isEnabled(Rule.WATCHDOG_PER_INCARNATION);
+    void extendDeadlinesOfIncarnation(World world, Incarnation incarnation, int deadline) {
+        boolean extendsAllIncarnations = !server.config.isEnabled(Rule.WATCHDOG_PER_INCARNATION);
         for (var qemu : List.copyOf(this.qemus)) {
-            if (extendsAll || qemu.runRight().incarnation().equals(incarnation)) {
+            if (extendsAllIncarnations || qemu.replicaId().incarnation().equals(incarnation)) {
                 if (qemu.paused() && deadline <= server.clock(world)) {
                     continue;
                 }
@@ -93,15 +93,15 @@ final class HypervisorModel {
                     new PairModel(world, server).onResumed(qemu);
                 }
                 this.qemus.replaceAll(current ->
-                        current.runRight().equals(qemu.runRight())
-                                ? current.extendedByGrant(deadline)
+                        current.replicaId().equals(qemu.replicaId())
+                                ? current.extendedByLeaseGrant(deadline)
                                 : current);
             }
         }
     }
 
     void extendAllDeadlines(int deadline) {
-        qemus.replaceAll(qemu -> qemu.extendedByGrant(deadline));
+        qemus.replaceAll(qemu -> qemu.extendedByLeaseGrant(deadline));
     }
 
     /**
@@ -117,9 +117,9 @@ final class HypervisorModel {
                     && !qemu.paused()
                     && server.clock(world) >= qemu.deadline()
                     && !ignoresLease(qemu)) {
-                if (qemu.mayBePaused() && !server.config.hasSharedDisks()) {
+                if (qemu.pausesAtDeadline() && !server.config.hasSharedDisks()) {
                     update(qemu.withPaused(true));
-                    world.trace(() -> server.name() + ": " + qemu.runRight() + " is paused");
+                    world.trace(() -> server.name() + ": " + qemu.replicaId() + " is paused");
                 } else {
                     kill(world, qemu, VmInput.Cause.LEASE);
                 }
@@ -129,20 +129,20 @@ final class HypervisorModel {
 
     void kill(World world, QemuModel qemu, VmInput.Cause cause) {
         qemus.remove(qemu);
-        world.trace(() -> server.name() + ": " + qemu.runRight() + " ended, " + cause);
+        world.trace(() -> server.name() + ": " + qemu.replicaId() + " ended, " + cause);
         if (!qemu.starting()) {
-            server.onReplicaExited(world, qemu.runRight(), cause);
+            server.onReplicaExited(world, qemu.replicaId(), cause);
         }
     }
 
     void killUpToEpoch(World world, VmName vm, Epoch upTo) {
         for (var qemu : List.copyOf(qemus)) {
-            if (qemu.runRight().vm().equals(vm) && !qemu.runRight().epoch().isAfter(upTo)) {
+            if (qemu.replicaId().vm().equals(vm) && !qemu.replicaId().epoch().isAfter(upTo)) {
                 kill(world, qemu, VmInput.Cause.DIED);
             }
         }
         unreportedExits.removeIf(
-                runRight -> runRight.vm().equals(vm) && !runRight.epoch().isAfter(upTo));
+                replicaId -> replicaId.vm().equals(vm) && !replicaId.epoch().isAfter(upTo));
     }
 
     /**
@@ -158,20 +158,20 @@ final class HypervisorModel {
         }
         switch (work) {
             case PendingWork.Reattach() -> reattachAll(world, outcome);
-            case PendingWork.Launch(var runRight, var history) ->
-                    launch(world, runRight, history, outcome);
-            case PendingWork.Terminate(var runRight, _) -> {
+            case PendingWork.Launch(var replicaId, var history) ->
+                    launch(world, replicaId, history, outcome);
+            case PendingWork.Terminate(var replicaId, _) -> {
                 boolean succeeded = outcome == 0;
                 if (succeeded) {
-                    flushBufferedOutput(world, runRight);
-                    killUpToEpoch(world, runRight.vm(), runRight.epoch());
+                    leakBufferedOutputIfRuleDisabled(world, replicaId);
+                    killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
                 }
                 server.onReplicaInput(
                         world,
                         succeeded || !server.config.isEnabled(Rule.VERIFY_TERMINATION)
-                                ? new ReplicaInput.StopCompleted(runRight)
+                                ? new ReplicaInput.StopCompleted(replicaId)
                                 : new ReplicaInput.StopFailed(
-                                        runRight, "the process did not exit"));
+                                        replicaId, "the process did not exit"));
             }
             case PendingWork.CleanUp() -> {
                 if (outcome != 0) {
@@ -185,24 +185,24 @@ final class HypervisorModel {
             }
             case PendingWork.Notify(var input) -> server.onReplicaInput(world, input);
             case PendingWork.PrepareSecondary prepare ->
-                    new PairModel(world, server).prepare(prepare, outcome);
+                    new PairModel(world, server).prepareSecondary(prepare, outcome);
             case PendingWork.AwaitSync await ->
                     new PairModel(world, server).reportSyncStatus(await, outcome);
             case PendingWork.Sync sync -> new PairModel(world, server).advanceSync(sync, outcome);
             case PendingWork.GoSolo goSolo -> new PairModel(world, server).goSolo(goSolo, outcome);
-            case PendingWork.BorrowDisks borrow ->
-                    new PairModel(world, server).borrow(borrow, outcome);
+            case PendingWork.BorrowDisks borrowDisks ->
+                    new PairModel(world, server).borrowMirrorDisks(borrowDisks, outcome);
             case PendingWork.UndoSync undo -> new PairModel(world, server).undoSync(undo, outcome);
         }
     }
 
-    private void flushBufferedOutput(World world, RunRight upTo) {
+    private void leakBufferedOutputIfRuleDisabled(World world, ReplicaId upTo) {
         if (server.config.isEnabled(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION)) {
             return;
         }
         for (var qemu : qemus) {
-            if (qemu.runRight().vm().equals(upTo.vm())
-                    && !qemu.runRight().epoch().isAfter(upTo.epoch())) {
+            if (qemu.replicaId().vm().equals(upTo.vm())
+                    && !qemu.replicaId().epoch().isAfter(upTo.epoch())) {
                 new PairModel(world, server).flushBufferedOutput(qemu);
             }
         }
@@ -217,10 +217,10 @@ final class HypervisorModel {
             server.onReplicaInput(
                     world,
                     new ReplicaInput.Discovered(
-                            qemu.runRight(), true, "it runs", reattach(qemu).persistedRole()));
+                            qemu.replicaId(), true, "it runs", reattach(qemu).persistedRole()));
         }
-        for (var runRight : List.copyOf(unreportedExits)) {
-            server.onReplicaInput(world, new ReplicaInput.Discovered(runRight, false, "it ended"));
+        for (var replicaId : List.copyOf(unreportedExits)) {
+            server.onReplicaInput(world, new ReplicaInput.Discovered(replicaId, false, "it ended"));
         }
         server.onIncarnationInput(world, new IncarnationInput.Reattached());
     }
@@ -232,13 +232,13 @@ final class HypervisorModel {
     private QemuRole reattach(QemuModel qemu) {
         var role = qemu.role();
         boolean blocksOutput =
-                role.isSecondary()
+                role.isLockstepSecondary()
                         || role.hasNoGuest()
                         || role instanceof QemuRole.TakingOver
                         || role instanceof QemuRole.MigrationReceived
-                        || role instanceof QemuRole.MigratedToLender;
+                        || role instanceof QemuRole.MigratedToDiskLender;
         update(qemu.withOutputBlocked(blocksOutput));
-        if (role instanceof QemuRole.Borrowing
+        if (role instanceof QemuRole.BorrowingDisks
                 && !server.config.isEnabled(Rule.OUTDATED_DISK_STAYS_UNUSED)) {
             update(qemu.withRole(QemuRole.ALONE));
             return QemuRole.ALONE;
@@ -247,48 +247,48 @@ final class HypervisorModel {
                 || role instanceof QemuRole.UnconfirmedPrimary
                 || role instanceof QemuRole.UnconfirmedMirrored
                 || role instanceof QemuRole.UnconfirmedMigrationSent) {
-            server.pendingWork.add(new PendingWork.UndoSync(qemu.runRight()));
+            server.pendingWork.add(new PendingWork.UndoSync(qemu.replicaId()));
         }
         return role;
     }
 
-    private void launch(World world, RunRight runRight, DiskHistory history, int outcome) {
+    private void launch(World world, ReplicaId replicaId, DiskHistory history, int outcome) {
         int clock = server.clock(world);
-        int deadline = server.leaseExpiryFor(world, runRight);
+        int deadline = server.leaseExpiryFor(world, replicaId);
         if (!server.config.isEnabled(Rule.LEASE_BEFORE_START)) {
             deadline = clock + server.leaseTicks;
         }
         if (outcome == 1) {
-            reportStartFailure(world, runRight, "it could not", true);
+            reportStartFailure(world, replicaId, "it could not", true);
         } else if (deadline <= clock
-                || server.cleanedUpIncarnations.contains(runRight.incarnation())) {
-            reportStartFailure(world, runRight, "no live lease", true);
-        } else if (hasNewerEpoch(runRight)) {
-            reportStartFailure(world, runRight, "it comes too late", false);
+                || server.cleanedUpIncarnations.contains(replicaId.incarnation())) {
+            reportStartFailure(world, replicaId, "no live lease", true);
+        } else if (hasNewerEpoch(replicaId)) {
+            reportStartFailure(world, replicaId, "it comes too late", false);
         } else {
-            killUpToEpoch(world, runRight.vm(), runRight.epoch());
-            if (world.isLockedElsewhere(server, runRight.vm())) {
-                reportStartFailure(world, runRight, "its disk is locked", true);
+            killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
+            if (world.isDiskLockedElsewhere(server, replicaId.vm())) {
+                reportStartFailure(world, replicaId, "its disk is locked", true);
                 return;
             }
-            if (!prepareDisk(world, runRight, history)) {
-                reportStartFailure(world, runRight, "its disk copy is incomplete or missing", true);
+            if (!prepareDisk(world, replicaId, history)) {
+                reportStartFailure(world, replicaId, "its disk copy is incomplete or missing", true);
                 return;
             }
             boolean leavesProcess = outcome == 2;
-            qemus.add(QemuModel.started(runRight, leavesProcess, deadline));
+            qemus.add(QemuModel.launched(replicaId, leavesProcess, deadline));
             if (leavesProcess) {
-                reportStartFailure(world, runRight, "no answer in time", false);
+                reportStartFailure(world, replicaId, "no answer in time", false);
             } else {
-                server.onReplicaInput(world, new ReplicaInput.Started(runRight, 1, "it runs"));
+                server.onReplicaInput(world, new ReplicaInput.Started(replicaId, 1, "it runs"));
             }
         }
     }
 
-    boolean hasNewerEpoch(RunRight runRight) {
+    boolean hasNewerEpoch(ReplicaId replicaId) {
         for (var qemu : qemus) {
-            if (qemu.runRight().vm().equals(runRight.vm())
-                    && qemu.runRight().epoch().isAfter(runRight.epoch())) {
+            if (qemu.replicaId().vm().equals(replicaId.vm())
+                    && qemu.replicaId().epoch().isAfter(replicaId.epoch())) {
                 return true;
             }
         }
@@ -298,26 +298,26 @@ final class HypervisorModel {
     /**
      * Prepares the local disk copy for booting, and returns false if it is incomplete or missing.
      */
-    private boolean prepareDisk(World world, RunRight runRight, DiskHistory history) {
+    private boolean prepareDisk(World world, ReplicaId replicaId, DiskHistory history) {
         if (!server.config.hasPairs()) {
             return true;
         }
         boolean ready =
-                world.diskCopies.prepareBoot(
+                world.diskCopies.tryPrepareBoot(
                         server.index,
-                        server.config.vmIndex(runRight.vm()),
+                        server.config.vmIndex(replicaId.vm()),
                         history,
                         server.config.isEnabled(Rule.KEEP_UNMERGED_OVERLAYS));
         if (ready) {
-            new PairModel(world, server).checkNoAcknowledgedWriteLost(runRight, "starts");
+            new PairModel(world, server).checkNoAcknowledgedWriteLost(replicaId, "starts");
         }
         return ready;
     }
 
     private void reportStartFailure(
-            World world, RunRight runRight, String reason, boolean neverRan) {
+            World world, ReplicaId replicaId, String reason, boolean neverRan) {
         server.onReplicaInput(
-                world, new ReplicaInput.StartFailed(runRight, reason, true, neverRan));
+                world, new ReplicaInput.StartFailed(replicaId, reason, true, neverRan));
     }
 
     List<Object> stateKey(int clock) {

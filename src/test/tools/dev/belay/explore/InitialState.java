@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.explore.Step.Verb;
 import java.util.List;
@@ -46,9 +46,9 @@ enum InitialState {
     }
 
     private static void beginMigration(World world, FairScheduler scheduler) {
-        var runRight = RunRights.current(world.journal.vm(0)).orElseThrow();
-        scheduler.stepFilter = _ -> !(world.journal.vm(0) instanceof VmState.Syncing);
-        scheduler.takeStep(Verb.ENTER_MAINTENANCE, world.config.serverIndex(runRight.server()));
+        var replicaId = ReplicaIds.current(world.journal.vmState(0)).orElseThrow();
+        scheduler.stepFilter = _ -> !(world.journal.vmState(0) instanceof VmState.Syncing);
+        scheduler.takeStep(Verb.ENTER_MAINTENANCE, world.config.serverIndex(replicaId.server()));
         for (int round = 0; round < MAX_ROUNDS; round++) {
             scheduler.runRound();
         }
@@ -57,7 +57,7 @@ enum InitialState {
     void setUp(World world, Stepper stepper) {
         var scheduler = new FairScheduler(world, stepper);
         if (this == ABOUT_TO_SYNC) {
-            scheduler.stepFilter = _ -> !(world.journal.vm(0) instanceof VmState.Syncing);
+            scheduler.stepFilter = _ -> !(world.journal.vmState(0) instanceof VmState.Syncing);
         }
         scheduler.startCluster();
         if (this == MIGRATING) {

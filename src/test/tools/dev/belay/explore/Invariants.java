@@ -1,11 +1,11 @@
 package dev.belay.explore;
 
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.ArrayList;
 import java.util.List;
@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The safety and liveness invariants of a simulated cluster. A replica is a VM's process on one
  * server. It is active if its output can reach clients, and it needs the VM's current {@link
- * RunRight}.
+ * ReplicaId}.
  *
  * <p>Two further invariants are checked when events are stored: epochs never decrease, and
  * replaying the journal yields the live state.
@@ -31,59 +31,59 @@ final class Invariants {
      * before the new replica runs.
      */
     static void check(World world) {
-        for (int vm = 0; vm < world.config.vms().size(); vm++) {
-            checkVm(world, vm);
+        for (int vmIndex = 0; vmIndex < world.config.vms().size(); vmIndex++) {
+            checkVm(world, vmIndex);
         }
     }
 
-    private static void checkVm(World world, int vm) {
-        var name = world.config.vms().get(vm);
-        RunRight activeReplica = null;
-        RunRight writer = null;
+    private static void checkVm(World world, int vmIndex) {
+        var name = world.config.vms().get(vmIndex);
+        ReplicaId activeReplica = null;
+        ReplicaId diskWriter = null;
         for (var server : world.servers) {
             if (!server.poweredOn) {
                 continue;
             }
             for (var qemu : server.hypervisor.qemus) {
-                if (!qemu.runRight().vm().equals(name)) {
+                if (!qemu.replicaId().vm().equals(name)) {
                     continue;
                 }
-                if (server.hypervisor.isActive(world, qemu)) {
+                if (server.hypervisor.isVisibleToClients(world, qemu)) {
                     activeReplica =
-                            requireUnique(activeReplica, qemu.runRight(), "two active copies");
+                            requireUnique(activeReplica, qemu.replicaId(), "two active copies");
                     checkOutputAllowed(world, server, qemu);
                 }
                 if (world.config.hasSharedDisks()
-                        && !qemu.isStopped()
+                        && !qemu.isSuspendedOrPaused()
                         && !qemu.role().hasNoGuest()
                         && !qemu.role().isPausedForMigration()) {
-                    writer = requireUnique(writer, qemu.runRight(), "two writers of one disk");
+                    diskWriter = requireUnique(diskWriter, qemu.replicaId(), "two writers of one disk");
                 }
             }
         }
         if (world.config.hasPairs()
-                && world.journal.vm(vm) instanceof VmState.Present
-                && !world.diskCopies.hasUpToDateCopy(vm)) {
+                && world.journal.vmState(vmIndex) instanceof VmState.Present
+                && !world.diskCopies.hasUpToDateCopy(vmIndex)) {
             throw new InvariantViolationException(
                     "no disk copy has all acknowledged writes: " + name);
         }
-        if (world.config.hasPairs() && world.journal.vm(vm) instanceof VmState.Present state) {
+        if (world.config.hasPairs() && world.journal.vmState(vmIndex) instanceof VmState.Present state) {
             for (var server : state.vm().upToDateServers()) {
-                checkCopyIsComplete(world, world.config.serverIndex(server), vm);
+                checkCopyIsComplete(world, world.config.serverIndex(server), vmIndex);
             }
-            checkMirrorIsUpToDate(world, state, vm);
+            checkMirrorIsUpToDate(world, state, vmIndex);
         }
     }
 
     /** Checks that a mirror has every acknowledged write until the journal marks it outdated. */
-    private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vm) {
+    private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vmIndex) {
         var mirror =
-                state instanceof VmState.Running r ? r.vm().mirror() : Optional.<RunRight>empty();
+                state instanceof VmState.Running running ? running.vm().mirror() : Optional.<ReplicaId>empty();
         if (mirror.isPresent()
-                && world.diskCopies.isStale(world.config.serverIndex(mirror.get().server()), vm)) {
+                && world.diskCopies.isStale(world.config.serverIndex(mirror.get().server()), vmIndex)) {
             throw new InvariantViolationException(
                     "%s and its copy on %s: that lacks an acknowledged write"
-                            .formatted(world.config.vms().get(vm), mirror.get().server()));
+                            .formatted(world.config.vms().get(vmIndex), mirror.get().server()));
         }
     }
 
@@ -91,20 +91,20 @@ final class Invariants {
      * Checks a disk copy that the journal lists as up to date. If its server marks it as
      * incomplete, the VM could never start from it.
      */
-    private static void checkCopyIsComplete(World world, int server, int vm) {
-        if (world.diskCopies.isIncomplete(server, vm)) {
+    private static void checkCopyIsComplete(World world, int serverIndex, int vmIndex) {
+        if (world.diskCopies.isIncomplete(serverIndex, vmIndex)) {
             throw new InvariantViolationException(
                     "the disk of %s on %s counts as one of the newest and is marked as half a copy"
-                            .formatted(world.config.vms().get(vm), world.servers[server].name()));
+                            .formatted(world.config.vms().get(vmIndex), world.servers[serverIndex].name()));
         }
     }
 
-    private static RunRight requireUnique(
-            @Nullable RunRight first, RunRight second, String violation) {
-        if (first != null) {
-            throw new InvariantViolationException(violation + ": " + first + " and " + second);
+    private static ReplicaId requireUnique(
+            @Nullable ReplicaId alreadyFound, ReplicaId candidate, String violation) {
+        if (alreadyFound != null) {
+            throw new InvariantViolationException(violation + ": " + alreadyFound + " and " + candidate);
         }
-        return second;
+        return candidate;
     }
 
     /**
@@ -112,30 +112,30 @@ final class Invariants {
      * the current run right.
      */
     static void checkOutputAllowed(World world, ServerModel server, QemuModel qemu) {
-        var state = world.journal.vm(world.config.vmIndex(qemu.runRight().vm()));
-        var currentRunRight = RunRights.current(state);
+        var state = world.journal.vmState(world.config.vmIndex(qemu.replicaId().vm()));
+        var currentReplicaId = ReplicaIds.current(state);
         if (!(world.config.hasPairs() || world.config.allowsMaintenance())
-                || currentRunRight.isEmpty()) {
-            checkNotSuperseded(qemu.runRight(), JournalModel.epoch(state));
+                || currentReplicaId.isEmpty()) {
+            checkNotSuperseded(qemu.replicaId(), JournalModel.epoch(state));
             return;
         }
         boolean inLockstepWithCurrent =
-                qemu.role().peer().equals(currentRunRight)
+                qemu.role().peer().equals(currentReplicaId)
                         && new PairModel(world, server).isConnected(qemu);
-        if (!currentRunRight.get().equals(qemu.runRight())
+        if (!currentReplicaId.get().equals(qemu.replicaId())
                 && !inLockstepWithCurrent
-                && !qemu.runRight().epoch().isAfter(JournalModel.epoch(state))) {
+                && !qemu.replicaId().epoch().isAfter(JournalModel.epoch(state))) {
             throw new InvariantViolationException(
                     "%s is heard although %s has the right"
-                            .formatted(qemu.runRight(), currentRunRight.get()));
+                            .formatted(qemu.replicaId(), currentReplicaId.get()));
         }
     }
 
-    private static void checkNotSuperseded(RunRight runRight, Epoch latestEpoch) {
-        if (latestEpoch.isAfter(runRight.epoch())) {
+    private static void checkNotSuperseded(ReplicaId replicaId, Epoch latestEpoch) {
+        if (latestEpoch.isAfter(replicaId.epoch())) {
             throw new InvariantViolationException(
                     "%s is active, but %s was granted without a proof of its end"
-                            .formatted(runRight, latestEpoch));
+                            .formatted(replicaId, latestEpoch));
         }
     }
 
@@ -165,10 +165,10 @@ final class Invariants {
     }
 
     private static List<String> findDeviations(World world) {
-        var problems = new ArrayList<String>();
-        for (int vm = 0; vm < world.config.vms().size(); vm++) {
-            var name = world.config.vms().get(vm);
-            var state = world.journal.vm(vm);
+        var deviations = new ArrayList<String>();
+        for (int vmIndex = 0; vmIndex < world.config.vms().size(); vmIndex++) {
+            var name = world.config.vms().get(vmIndex);
+            var state = world.journal.vmState(vmIndex);
             boolean shouldRun =
                     state instanceof VmState.Present present
                             && present.vm().desired() == DesiredState.RUNNING
@@ -181,26 +181,26 @@ final class Invariants {
                                     : state instanceof VmState.Stopped
                                             || state instanceof VmState.Absent;
             if (!isAsDesired) {
-                problems.add(name + " is " + TraceFormat.state(state));
+                deviations.add(name + " is " + TraceFormat.describeState(state));
             }
-            var runRights = new ArrayList<RunRight>();
-            RunRights.current(state).ifPresent(runRights::add);
-            RunRights.secondary(state).ifPresent(runRights::add);
+            var replicaIds = new ArrayList<ReplicaId>();
+            ReplicaIds.current(state).ifPresent(replicaIds::add);
+            ReplicaIds.secondary(state).ifPresent(replicaIds::add);
             for (var server : world.servers) {
                 boolean isExpected =
-                        runRights.stream().anyMatch(r -> r.server().value().equals(server.name()));
+                        replicaIds.stream().anyMatch(replicaId -> replicaId.server().value().equals(server.name()));
                 boolean isRunning =
                         server.hypervisor.qemus.stream()
-                                .anyMatch(qemu -> qemu.runRight().vm().equals(name));
+                                .anyMatch(qemu -> qemu.replicaId().vm().equals(name));
                 if (server.hypervisor.qemus.stream().anyMatch(QemuModel::paused)) {
-                    problems.add("an instance is still paused on " + server.name());
+                    deviations.add("an instance is still paused on " + server.name());
                 }
                 boolean isReserved =
-                        ServerState.live(world.journal.server(server.index))
+                        ServerState.asLive(world.journal.serverState(server.index))
                                 .filter(live -> live.reservations().containsKey(name))
                                 .isPresent();
                 if (isRunning != isExpected || isReserved != isExpected) {
-                    problems.add(
+                    deviations.add(
                             "%s on %s: expected %s, running %s, memory reserved %s"
                                     .formatted(
                                             name,
@@ -211,6 +211,6 @@ final class Invariants {
                 }
             }
         }
-        return problems;
+        return deviations;
     }
 }

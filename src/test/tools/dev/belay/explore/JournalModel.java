@@ -29,9 +29,9 @@ import org.jspecify.annotations.Nullable;
 final class JournalModel {
     private final WorldConfig config;
     private final VmState[] vms;
-    private final int[] vmSeqs;
+    private final int[] vmSequenceNrs;
     private final ServerState[] servers;
-    private final int[] serverSeqs;
+    private final int[] serverSequenceNrs;
     private final Incarnation[] latestIncarnations;
     private final Incarnation[] fencedIncarnations;
     private final Incarnation[] suspectIncarnations;
@@ -40,7 +40,7 @@ final class JournalModel {
      * For each VM, the servers whose stale disk copies wrongly count as up to date. This is empty
      * unless a {@link Rule} is disabled.
      */
-    private final List<Set<ServerName>> falselyUpToDate;
+    private final List<Set<ServerName>> unnoticedStaleServers;
 
     /** If set, collects every state transition. */
     @Nullable Set<String> transitions;
@@ -49,70 +49,70 @@ final class JournalModel {
         this.config = config;
         vms = new VmState[config.vms().size()];
         Arrays.fill(vms, VmEventHandler.INITIAL_STATE);
-        vmSeqs = new int[vms.length];
+        vmSequenceNrs = new int[vms.length];
         servers = new ServerState[config.servers().size()];
         Arrays.fill(servers, new ServerState.Unknown());
-        serverSeqs = new int[servers.length];
+        serverSequenceNrs = new int[servers.length];
         latestIncarnations = new Incarnation[servers.length];
         fencedIncarnations = new Incarnation[servers.length];
         suspectIncarnations = new Incarnation[servers.length];
         Arrays.fill(suspectIncarnations, Incarnation.NONE);
         Arrays.fill(latestIncarnations, Incarnation.NONE);
         Arrays.fill(fencedIncarnations, Incarnation.NONE);
-        falselyUpToDate = new ArrayList<>(Collections.nCopies(vms.length, Set.of()));
+        unnoticedStaleServers = new ArrayList<>(Collections.nCopies(vms.length, Set.of()));
     }
 
     private JournalModel(JournalModel other) {
         config = other.config;
         vms = other.vms.clone();
-        vmSeqs = other.vmSeqs.clone();
+        vmSequenceNrs = other.vmSequenceNrs.clone();
         servers = other.servers.clone();
-        serverSeqs = other.serverSeqs.clone();
+        serverSequenceNrs = other.serverSequenceNrs.clone();
         latestIncarnations = other.latestIncarnations.clone();
         fencedIncarnations = other.fencedIncarnations.clone();
         suspectIncarnations = other.suspectIncarnations.clone();
-        falselyUpToDate = new ArrayList<>(other.falselyUpToDate);
+        unnoticedStaleServers = new ArrayList<>(other.unnoticedStaleServers);
     }
 
     JournalModel copy() {
         return new JournalModel(this);
     }
 
-    VmState vm(int vm) {
-        return vms[vm];
+    VmState vmState(int vmIndex) {
+        return vms[vmIndex];
     }
 
-    ServerState server(int server) {
-        return servers[server];
+    ServerState serverState(int serverIndex) {
+        return servers[serverIndex];
     }
 
     /**
      * Returns the VM's state as its entity sees it. If a rule such as {@link
      * Rule#MARK_LOSER_DISK_OUTDATED} is disabled, some stale disk copies are marked as up to date.
      */
-    VmState stateSeenByEntity(int vm, VmState state) {
-        var staleServers = falselyUpToDate.get(vm);
+    VmState stateSeenByEntity(int vmIndex, VmState state) {
+        var staleServers = unnoticedStaleServers.get(vmIndex);
         return staleServers.isEmpty() || !(state instanceof VmState.Present present)
                 ? state
-                : EntityStateKeys.withUpToDateServers(present, staleServers);
+                : EntityStateKeys.withExtraUpToDateServers(present, staleServers);
     }
 
-    private void trackStaleCopies(int vm, VmState before, VmEvent event) {
+    private void trackStaleCopies(int vmIndex, VmState before, VmEvent event) {
         var rule =
                 event instanceof VmEvent.SoloGranted
                         ? Rule.MARK_LOSER_DISK_OUTDATED
                         : Rule.MARK_PEER_DISK_OUTDATED_ON_RESTART;
-        if (!(vms[vm] instanceof VmState.Present presentAfter)
-                || !(before instanceof VmState.Present presentBefore)) {
-            falselyUpToDate.set(vm, Set.of());
+        if (!(vms[vmIndex] instanceof VmState.Present newState)
+                || !(before instanceof VmState.Present oldState)) {
+            unnoticedStaleServers.set(vmIndex, Set.of());
         } else if (event instanceof VmEvent.LockstepReached
                 || event instanceof VmEvent.MirrorReached) {
-            falselyUpToDate.set(vm, Set.of());
+            unnoticedStaleServers.set(vmIndex, Set.of());
         } else if (!config.isEnabled(rule)) {
-            var staleServers = new HashSet<>(presentBefore.vm().upToDateServers());
-            staleServers.removeAll(presentAfter.vm().upToDateServers());
-            staleServers.addAll(falselyUpToDate.get(vm));
-            falselyUpToDate.set(vm, Set.copyOf(staleServers));
+            var staleServers = new HashSet<>(oldState.vm().upToDateServers());
+            staleServers.removeAll(newState.vm().upToDateServers());
+            staleServers.addAll(unnoticedStaleServers.get(vmIndex));
+            unnoticedStaleServers.set(vmIndex, Set.copyOf(staleServers));
         }
     }
 
@@ -121,27 +121,27 @@ final class JournalModel {
     }
 
     int sequenceNr(EntityId entityId) {
-        return entityId.isVm() ? vmSeqs[entityId.index()] : serverSeqs[entityId.index()];
+        return entityId.isVm() ? vmSequenceNrs[entityId.index()] : serverSequenceNrs[entityId.index()];
     }
 
-    Incarnation latestIncarnation(int server) {
-        return latestIncarnations[server];
+    Incarnation latestIncarnation(int serverIndex) {
+        return latestIncarnations[serverIndex];
     }
 
     /** Returns whether this incarnation is the latest and is not fenced. */
-    boolean isCurrent(int server, Incarnation incarnation) {
-        return incarnation.equals(latestIncarnations[server])
-                && incarnation.isAfter(fencedIncarnations[server]);
+    boolean isCurrent(int serverIndex, Incarnation incarnation) {
+        return incarnation.equals(latestIncarnations[serverIndex])
+                && incarnation.isAfter(fencedIncarnations[serverIndex]);
     }
 
-    boolean isSuspect(int server, Incarnation incarnation) {
-        return isCurrent(server, incarnation) && incarnation.equals(suspectIncarnations[server]);
+    boolean isSuspect(int serverIndex, Incarnation incarnation) {
+        return isCurrent(serverIndex, incarnation) && incarnation.equals(suspectIncarnations[serverIndex]);
     }
 
     /** Returns whether this incarnation may renew its lease and be assigned VMs. */
-    boolean mayGrant(int server, Incarnation incarnation) {
-        return isCurrent(server, incarnation)
-                && !(isSuspect(server, incarnation)
+    boolean mayGrantLeaseTo(int serverIndex, Incarnation incarnation) {
+        return isCurrent(serverIndex, incarnation)
+                && !(isSuspect(serverIndex, incarnation)
                         && config.isEnabled(Rule.NO_LEASES_OR_VMS_FOR_SUSPECTS));
     }
 
@@ -165,7 +165,7 @@ final class JournalModel {
             boolean satisfied =
                     switch (guard) {
                         case JournalGuard.Grants(var server, var incarnation) ->
-                                mayGrant(config.serverIndex(server), incarnation);
+                                mayGrantLeaseTo(config.serverIndex(server), incarnation);
                         case JournalGuard.Admits(var server, var incarnation) ->
                                 incarnation.isAfter(latestIncarnations[config.serverIndex(server)]);
                         case JournalGuard.Suspects(var server, var incarnation) ->
@@ -187,8 +187,8 @@ final class JournalModel {
      * @return null on success, otherwise the reason for the rejection
      * @throws InvariantViolationException if a stored event violates an invariant
      */
-    @Nullable String append(EntityId entityId, int expectedSeq, List<Object> events) {
-        if (expectedSeq != sequenceNr(entityId) && config.isEnabled(Rule.UNIQUE_SEQUENCE_NUMBERS)) {
+    @Nullable String append(EntityId entityId, int expectedSequenceNr, List<Object> events) {
+        if (expectedSequenceNr != sequenceNr(entityId) && config.isEnabled(Rule.UNIQUE_SEQUENCE_NUMBERS)) {
             return "sequence number conflict";
         }
         for (var event : events) {
@@ -224,7 +224,7 @@ final class JournalModel {
             var previousEpoch = epoch(previous);
             vms[i] = VmEventHandler.apply(previous, (VmEvent) event);
             recordTransition(previous, event, vms[i]);
-            vmSeqs[i]++;
+            vmSequenceNrs[i]++;
             if (config.hasPairs()) {
                 trackStaleCopies(i, previous, (VmEvent) event);
             }
@@ -241,7 +241,7 @@ final class JournalModel {
             var previous = servers[i];
             servers[i] = ServerEventApplier.apply(previous, (ServerEvent) event);
             recordTransition(previous, event, servers[i]);
-            serverSeqs[i]++;
+            serverSequenceNrs[i]++;
         }
     }
 
@@ -275,7 +275,7 @@ final class JournalModel {
             key[k++] = fencedIncarnations[i];
         }
         if (config.hasPairs()) {
-            return List.of(Arrays.asList(key), List.copyOf(falselyUpToDate));
+            return List.of(Arrays.asList(key), List.copyOf(unnoticedStaleServers));
         }
         return Arrays.asList(key);
     }

@@ -23,7 +23,7 @@ sealed interface Message {
     record CommandToNode(int server, VmAction.ReplicaCommand command) implements Message {}
 
     /** Notifies a server that its request to join was accepted. */
-    record Welcome(int server, ServerState.Server admitted) implements Message {}
+    record Admission(int server, ServerState.Server admitted) implements Message {}
 
     /**
      * The journal's reply to a lease request.
@@ -34,7 +34,7 @@ sealed interface Message {
             implements Message {}
 
     /** A journal append whose writer has timed out. It may still be committed. */
-    record LateAppend(EntityId entityId, int expectedSeq, List<Object> events) implements Message {}
+    record LateAppend(EntityId entityId, int expectedSequenceNr, List<Object> events) implements Message {}
 
     record EntityId(boolean isVm, int index) {}
 

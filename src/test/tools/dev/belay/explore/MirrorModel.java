@@ -2,7 +2,7 @@ package dev.belay.explore;
 
 import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +18,7 @@ final class MirrorModel {
         this.localServer = localServer;
     }
 
-    private static RunRight mirrorOf(QemuModel qemu) {
+    private static ReplicaId mirrorOf(QemuModel qemu) {
         return qemu.role().peer().orElseThrow();
     }
 
@@ -26,9 +26,9 @@ final class MirrorModel {
         var mirrorServer = world.servers[world.config.serverIndex(mirrorOf(qemu).server())];
         boolean isLinkOpen =
                 !(qemu.role() instanceof QemuRole.Mirrored(_, var mirrorLost) && mirrorLost)
-                        && !(qemu.role() instanceof QemuRole.Borrowing(_, var lenderLost)
-                                && lenderLost);
-        return isLinkOpen && world.areConnected(localServer.index, mirrorServer.index)
+                        && !(qemu.role() instanceof QemuRole.BorrowingDisks(_, var borrowedDisksLost)
+                                && borrowedDisksLost);
+        return isLinkOpen && world.areServersConnected(localServer.index, mirrorServer.index)
                 ? mirrorServer
                 : null;
     }
@@ -37,10 +37,10 @@ final class MirrorModel {
         var mirrorServer = reachableMirrorServer(qemu);
         var mirror = mirrorServer == null ? null : mirrorServer.hypervisor.find(mirrorOf(qemu));
         return mirror != null
-                && !mirror.isStopped()
-                && (mirror.role().equals(new QemuRole.Mirror(qemu.runRight()))
-                        || mirror.role().equals(new QemuRole.MirrorAwaitingGuest(qemu.runRight()))
-                        || mirror.role().equals(new QemuRole.MigrationReceived(qemu.runRight())));
+                && !mirror.isSuspendedOrPaused()
+                && (mirror.role().equals(new QemuRole.Mirror(qemu.replicaId()))
+                        || mirror.role().equals(new QemuRole.MirrorAwaitingGuest(qemu.replicaId()))
+                        || mirror.role().equals(new QemuRole.MigrationReceived(qemu.replicaId())));
     }
 
     /** Throws if the guest's write would reach a disk that another running guest also uses. */
@@ -53,30 +53,30 @@ final class MirrorModel {
             return;
         }
         for (var other : mirrorServer.hypervisor.qemus) {
-            if (other.runRight().vm().equals(qemu.runRight().vm())
+            if (other.replicaId().vm().equals(qemu.replicaId().vm())
                     && !other.role().hasNoGuest()
                     && !other.role().isPausedForMigration()) {
                 throw new InvariantViolationException(
-                        "two writers of one disk: " + qemu.runRight() + " and " + other.runRight());
+                        "two writers of one disk: " + qemu.replicaId() + " and " + other.replicaId());
             }
         }
     }
 
     /** Replicates the pending writes, and returns whether they may be acknowledged to the guest. */
     boolean replicateWrites(QemuModel qemu) {
-        if (qemu.isStopped()) {
+        if (qemu.isSuspendedOrPaused()) {
             return false;
         }
         if (!canReachMirror(qemu)) {
             return !world.config.isEnabled(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS);
         }
-        if (qemu.role() instanceof QemuRole.Borrowing) {
+        if (qemu.role() instanceof QemuRole.BorrowingDisks) {
             return true;
         }
         world.diskCopies.replayOnSecondary(
                 localServer.index,
                 world.config.serverIndex(mirrorOf(qemu).server()),
-                world.config.vmIndex(qemu.runRight().vm()));
+                world.config.vmIndex(qemu.replicaId().vm()));
         return true;
     }
 
@@ -84,18 +84,18 @@ final class MirrorModel {
      * Reports the mirror as lost if a write cannot reach it, and returns whether a loss was
      * reported. Unlike a heartbeat timeout, this does not close the connection.
      */
-    boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
-        if (qemu.isStopped()
-                || localServer.hasProblem(qemu.runRight())
+    boolean reportMirrorLossIfUnreachable(QemuModel qemu, boolean spuriousFailure) {
+        if (qemu.isSuspendedOrPaused()
+                || localServer.hasProblem(qemu.replicaId())
                 || (!spuriousFailure && canReachMirror(qemu))) {
             return false;
         }
         localServer.onReplicaInput(
                 world,
                 new ReplicaInput.ProblemDetected(
-                        qemu.runRight(),
+                        qemu.replicaId(),
                         new VmInput.PeerLost(
-                                qemu.runRight(), mirrorOf(qemu), "a write did not reach it")));
+                                qemu.replicaId(), mirrorOf(qemu), "a write did not reach it")));
         return true;
     }
 }

@@ -101,10 +101,10 @@ final class NodeSteps {
      * margin.
      */
     private boolean driftClock(int node, int ticks) {
-        if (world.ticksSinceDrift[node] < world.config.minDriftInterval() || Math.abs(ticks) != 1) {
+        if (world.ticksSinceClockDrift[node] < world.config.minDriftIntervalTicks() || Math.abs(ticks) != 1) {
             return false;
         }
-        world.ticksSinceDrift[node] = 0;
+        world.ticksSinceClockDrift[node] = 0;
         world.clocks[node] += ticks;
         if (node > 0) {
             world.servers[node - 1].hypervisor.fireWatchdogs(world);
@@ -126,22 +126,22 @@ final class NodeSteps {
         }
         var qemu = qemus.get(step.b());
         return switch (step.verb()) {
-            case STOP_QEMU -> replace(qemus, step.b(), qemu, qemu.withSuspended(true));
+            case STOP_QEMU -> replaceQemu(qemus, step.b(), qemu, qemu.withSuspended(true));
             case CONTINUE_QEMU ->
-                    replace(
+                    replaceQemu(
                             qemus,
                             step.b(),
                             qemu,
                             qemu.afterSigcont(
                                     world.config.isEnabled(Rule.WATCHDOG_PAUSE_SURVIVES_SIGNALS)));
             case STOP_WATCHDOG ->
-                    replace(
+                    replaceQemu(
                             qemus,
                             step.b(),
                             qemu,
                             qemu.withWatchdog(QemuModel.WatchdogState.STOPPED));
             case CONTINUE_WATCHDOG ->
-                    replace(
+                    replaceQemu(
                             qemus,
                             step.b(),
                             qemu,
@@ -161,22 +161,22 @@ final class NodeSteps {
             }
             case POWER_OFF_GUEST -> {
                 // Lockstep replicas power off together, so only the primary reports it.
-                if (qemu.role().isPrimary()) {
+                if (qemu.role().isLockstepPrimary()) {
                     entityRuntime.onGuestPoweredOff(server, qemu);
-                } else if (!qemu.role().isSecondary()) {
+                } else if (!qemu.role().isLockstepSecondary()) {
                     server.hypervisor.kill(world, qemu, VmInput.Cause.POWERED_OFF);
                 }
-                yield !qemu.role().isSecondary();
+                yield !qemu.role().isLockstepSecondary();
             }
             case PANIC, FAIL_DISK -> {
-                entityRuntime.reportProblem(server, qemu, step.verb() == Step.Verb.FAIL_DISK);
+                entityRuntime.reportDiskFailureOrPanic(server, qemu, step.verb() == Step.Verb.FAIL_DISK);
                 yield true;
             }
             default -> throw new IllegalArgumentException(step.toString());
         };
     }
 
-    private static boolean replace(
+    private static boolean replaceQemu(
             List<QemuModel> qemus, int index, QemuModel before, QemuModel after) {
         qemus.set(index, after);
         return !before.equals(after);

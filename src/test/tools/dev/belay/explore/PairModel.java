@@ -5,7 +5,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -38,58 +38,58 @@ final class PairModel {
 
     // Connectivity
 
-    private @Nullable QemuModel findOnAnyServer(RunRight runRight) {
-        var server = serverOf(runRight);
-        return server.poweredOn ? server.hypervisor.find(runRight) : null;
+    private @Nullable QemuModel findOnAnyServer(ReplicaId replicaId) {
+        var server = serverOf(replicaId);
+        return server.poweredOn ? server.hypervisor.find(replicaId) : null;
     }
 
-    private ServerModel serverOf(RunRight runRight) {
-        return world.servers[world.config.serverIndex(runRight.server())];
+    private ServerModel serverOf(ReplicaId replicaId) {
+        return world.servers[world.config.serverIndex(replicaId.server())];
     }
 
-    private boolean canReach(RunRight runRight) {
-        return world.areConnected(localServer.index, serverOf(runRight).index);
+    private boolean canReach(ReplicaId replicaId) {
+        return world.areServersConnected(localServer.index, serverOf(replicaId).index);
     }
 
     /** Returns whether the replica is connected to its peer, even if either is paused. */
     boolean isConnected(QemuModel qemu) {
-        var peerRunRight = qemu.role().peer();
+        var peerReplicaId = qemu.role().peer();
         var peer =
-                peerRunRight.isPresent() && canReach(peerRunRight.get())
-                        ? findOnAnyServer(peerRunRight.get())
+                peerReplicaId.isPresent() && canReach(peerReplicaId.get())
+                        ? findOnAnyServer(peerReplicaId.get())
                         : null;
         return peer != null
-                && peer.role().peer().filter(qemu.runRight()::equals).isPresent()
-                && (qemu.role().isPrimary()
-                        ? peer.role().isSecondary()
-                        : qemu.role().isSecondary() && peer.role().isPrimary());
+                && peer.role().peer().filter(qemu.replicaId()::equals).isPresent()
+                && (qemu.role().isLockstepPrimary()
+                        ? peer.role().isLockstepSecondary()
+                        : qemu.role().isLockstepSecondary() && peer.role().isLockstepPrimary());
     }
 
     private boolean isReplicating(QemuModel qemu) {
         return isConnected(qemu)
-                && !qemu.isStopped()
+                && !qemu.isSuspendedOrPaused()
                 && !Objects.requireNonNull(findOnAnyServer(qemu.role().peer().orElseThrow()))
-                        .isStopped();
+                        .isSuspendedOrPaused();
     }
 
     /** Returns whether the guest's output reaches its tap device. */
     boolean emitsOutput(QemuModel qemu) {
         return switch (qemu.role()) {
             case QemuRole.Alone _, QemuRole.SyncSource _, QemuRole.TakingOver _ ->
-                    !qemu.isStopped();
+                    !qemu.isSuspendedOrPaused();
             case QemuRole.UnconfirmedPrimary _, QemuRole.Primary _ ->
-                    !qemu.isStopped()
+                    !qemu.isSuspendedOrPaused()
                             && (isReplicating(qemu)
                                     || !world.config.isEnabled(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS));
             // Losing a mirror blocks only disk writes. The guest keeps running.
-            case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.Borrowing _ ->
-                    !qemu.isStopped();
+            case QemuRole.UnconfirmedMirrored _, QemuRole.Mirrored _, QemuRole.BorrowingDisks _ ->
+                    !qemu.isSuspendedOrPaused();
             case QemuRole.SyncTarget _,
                     QemuRole.UnconfirmedSecondary _,
                     QemuRole.Secondary _,
                     QemuRole.Mirror _,
                     QemuRole.MirrorAwaitingGuest _,
-                    QemuRole.MigratedToLender _,
+                    QemuRole.MigratedToDiskLender _,
                     QemuRole.UnconfirmedMigrationSent _,
                     QemuRole.MigrationSent _,
                     QemuRole.MigrationReceived _ ->
@@ -100,35 +100,35 @@ final class PairModel {
     // Guest activity
 
     /** Simulates a disk write by the guest. */
-    void write(QemuModel qemu) {
-        int vm = world.config.vmIndex(qemu.runRight().vm());
+    void simulateGuestWrite(QemuModel qemu) {
+        int vmIndex = world.config.vmIndex(qemu.replicaId().vm());
         var role = qemu.role();
-        if (qemu.isStopped()
+        if (qemu.isSuspendedOrPaused()
                 || role.hasNoGuest()
-                || role.isSecondary()
+                || role.isLockstepSecondary()
                 || role.isPausedForMigration()) {
             return;
         }
-        if (!(role instanceof QemuRole.Borrowing)
+        if (!(role instanceof QemuRole.BorrowingDisks)
                 || new MirrorModel(world, localServer).canReachMirror(qemu)) {
-            world.diskCopies.write(diskServerIndex(qemu), vm);
+            world.diskCopies.write(diskServerIndex(qemu), vmIndex);
         }
-        if (role.waitsForMirror()) {
+        if (role.needsMirrorToAcknowledgeWrites()) {
             new MirrorModel(world, localServer).checkForSecondWriter(qemu);
         } else if (isConnected(qemu)) {
-            world.diskCopies.writeThrough(localServer.index, peerServer(qemu).index, vm);
-        } else if (role.isPrimary() && !world.config.isEnabled(Rule.BLOCK_LOSER_WRITES)) {
+            world.diskCopies.writeThrough(localServer.index, peerServer(qemu).index, vmIndex);
+        } else if (role.isLockstepPrimary() && !world.config.isEnabled(Rule.BLOCK_LOSER_WRITES)) {
             checkForSecondWriter(qemu, role.peer().orElseThrow());
         }
     }
 
-    private void checkForSecondWriter(QemuModel qemu, RunRight secondary) {
+    private void checkForSecondWriter(QemuModel qemu, ReplicaId secondary) {
         var peer = canReach(secondary) ? findOnAnyServer(secondary) : null;
         if (peer != null
-                && !peer.role().isSecondary()
+                && !peer.role().isLockstepSecondary()
                 && !(peer.role() instanceof QemuRole.SyncTarget)) {
             throw new InvariantViolationException(
-                    "two writers of one disk: " + qemu.runRight() + " and " + secondary);
+                    "two writers of one disk: " + qemu.replicaId() + " and " + secondary);
         }
     }
 
@@ -138,95 +138,95 @@ final class PairModel {
 
     /** Acknowledges the guest's writes to clients, if its output can reach them. */
     void acknowledgeWrites(QemuModel qemu) {
-        int vm = world.config.vmIndex(qemu.runRight().vm());
-        if (qemu.role().waitsForMirror()
+        int vmIndex = world.config.vmIndex(qemu.replicaId().vm());
+        if (qemu.role().needsMirrorToAcknowledgeWrites()
                 && !new MirrorModel(world, localServer).replicateWrites(qemu)) {
             return;
         }
-        boolean bypassesBuffer = qemu.role().isPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
-        boolean isActive = localServer.hypervisor.isActive(world, qemu);
-        if (!isActive
+        boolean bypassesBuffer = qemu.role().isLockstepPrimary() && !world.config.isEnabled(Rule.ONLY_IPV4);
+        boolean isVisibleToClients = localServer.hypervisor.isVisibleToClients(world, qemu);
+        if (!isVisibleToClients
                 && !(bypassesBuffer
                         && localServer.hypervisor.isOutputOpen(world, qemu)
-                        && !qemu.isStopped())) {
+                        && !qemu.isSuspendedOrPaused())) {
             return;
         }
         if (!bypassesBuffer && isConnected(qemu)) {
-            world.diskCopies.replayOnSecondary(localServer.index, peerServer(qemu).index, vm);
+            world.diskCopies.replayOnSecondary(localServer.index, peerServer(qemu).index, vmIndex);
         }
-        checkNoAcknowledgedWriteLost(qemu.runRight(), diskServerIndex(qemu), "is heard");
-        world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vm);
+        checkNoAcknowledgedWriteLost(qemu.replicaId(), diskServerIndex(qemu), "is heard");
+        world.diskCopies.acknowledgeWrites(diskServerIndex(qemu), vmIndex);
     }
 
     /** Returns the index of the server whose disk the guest uses. */
     private int diskServerIndex(QemuModel qemu) {
-        return qemu.role() instanceof QemuRole.Borrowing
+        return qemu.role() instanceof QemuRole.BorrowingDisks
                 ? peerServer(qemu).index
                 : localServer.index;
     }
 
-    void checkNoAcknowledgedWriteLost(RunRight runRight, String action) {
-        checkNoAcknowledgedWriteLost(runRight, localServer.index, action);
+    void checkNoAcknowledgedWriteLost(ReplicaId replicaId, String action) {
+        checkNoAcknowledgedWriteLost(replicaId, localServer.index, action);
     }
 
-    private void checkNoAcknowledgedWriteLost(RunRight runRight, int serverIndex, String action) {
-        if (world.diskCopies.isStale(serverIndex, world.config.vmIndex(runRight.vm()))) {
+    private void checkNoAcknowledgedWriteLost(ReplicaId replicaId, int serverIndex, String action) {
+        if (world.diskCopies.isStale(serverIndex, world.config.vmIndex(replicaId.vm()))) {
             throw new InvariantViolationException(
-                    "%s %s without an acknowledged write".formatted(runRight, action));
+                    "%s %s without an acknowledged write".formatted(replicaId, action));
         }
     }
 
     /** Models COLO's cleanup, which releases the primary's buffered output. */
     void flushBufferedOutput(QemuModel qemu) {
-        int vm = world.config.vmIndex(qemu.runRight().vm());
-        if (qemu.role().isPrimary()
-                && !qemu.isStopped()
+        int vmIndex = world.config.vmIndex(qemu.replicaId().vm());
+        if (qemu.role().isLockstepPrimary()
+                && !qemu.isSuspendedOrPaused()
                 && qemu.outputOpenUntil() > localServer.clock(world)
-                && world.diskCopies.hasUnacknowledgedWrites(localServer.index, vm)) {
+                && world.diskCopies.hasUnacknowledgedWrites(localServer.index, vmIndex)) {
             Invariants.checkOutputAllowed(world, localServer, qemu);
-            world.diskCopies.acknowledgeWrites(localServer.index, vm);
+            world.diskCopies.acknowledgeWrites(localServer.index, vmIndex);
         }
     }
 
     // Hypervisor operations
 
     /** Starts a secondary. See {@link HypervisorModel#complete} for the outcomes. */
-    void prepare(PendingWork.PrepareSecondary work, int outcome) {
-        var runRight = work.runRight();
+    void prepareSecondary(PendingWork.PrepareSecondary work, int outcome) {
+        var replicaId = work.replicaId();
         localServer.pendingWork.remove(work);
-        int leaseExpiry = localServer.leaseExpiryFor(world, runRight);
+        int leaseExpiry = localServer.leaseExpiryFor(world, replicaId);
         var address =
                 switch (work.purpose()) {
                     case LOCKSTEP -> LOCKSTEP_ADDRESS;
                     case MIRROR -> MIRROR_ADDRESS;
                     case MIGRATION -> MIGRATION_ADDRESS;
                 };
-        var existing = localServer.hypervisor.find(runRight);
+        var existing = localServer.hypervisor.find(replicaId);
         if (existing != null) {
             repurposeMirror(existing, work);
-            report(new ReplicaInput.SecondaryPrepared(runRight, work.primary(), address));
+            report(new ReplicaInput.SecondaryPrepared(replicaId, work.primary(), address));
         } else if (outcome == 1 || leaseExpiry <= localServer.clock(world)) {
-            report(new ReplicaInput.StartFailed(runRight, "it could not", true, true));
-        } else if (localServer.hypervisor.hasNewerEpoch(runRight)) {
-            report(new ReplicaInput.StartFailed(runRight, "it comes too late", true, false));
+            report(new ReplicaInput.StartFailed(replicaId, "it could not", true, true));
+        } else if (localServer.hypervisor.hasNewerEpoch(replicaId)) {
+            report(new ReplicaInput.StartFailed(replicaId, "it comes too late", true, false));
         } else {
-            localServer.hypervisor.killUpToEpoch(world, runRight.vm(), runRight.epoch());
+            localServer.hypervisor.killUpToEpoch(world, replicaId.vm(), replicaId.epoch());
             if (world.config.hasPairs()
-                    && !world.diskCopies.recreate(
+                    && !world.diskCopies.tryResetForSync(
                             localServer.index,
-                            world.config.vmIndex(runRight.vm()),
-                            runRight.epoch())) {
-                report(new ReplicaInput.StartFailed(runRight, "its disks were whole", true, true));
+                            world.config.vmIndex(replicaId.vm()),
+                            replicaId.epoch())) {
+                report(new ReplicaInput.StartFailed(replicaId, "its disks were whole", true, true));
                 return;
             }
             var role = PendingWork.initialTargetRole(work.purpose(), work.primary());
-            qemus.add(QemuModel.awaitingSync(runRight, outcome == 2, leaseExpiry, role));
+            qemus.add(QemuModel.awaitingSync(replicaId, outcome == 2, leaseExpiry, role));
             report(
                     outcome == 2
                             ? new ReplicaInput.StartFailed(
-                                    runRight, "no answer in time", true, true)
+                                    replicaId, "no answer in time", true, true)
                             : new ReplicaInput.SecondaryPrepared(
-                                    runRight, work.primary(), address));
+                                    replicaId, work.primary(), address));
         }
     }
 
@@ -247,32 +247,32 @@ final class PairModel {
      * Migrates a guest to the server whose disks it uses. With outcome 2, the target receives the
      * guest, but the source sees a failure and keeps running.
      */
-    private void migrateToLender(PendingWork.Sync work, QemuModel qemu, int outcome) {
+    private void migrateToDiskLender(PendingWork.Sync work, QemuModel qemu, int outcome) {
         var peer = canReach(work.secondary()) ? findOnAnyServer(work.secondary()) : null;
         boolean isTargetReady =
                 peer != null
-                        && !peer.isStopped()
-                        && !qemu.isStopped()
-                        && peer.role().equals(new QemuRole.MirrorAwaitingGuest(work.runRight()));
+                        && !peer.isSuspendedOrPaused()
+                        && !qemu.isSuspendedOrPaused()
+                        && peer.role().equals(new QemuRole.MirrorAwaitingGuest(work.replicaId()));
         if (peer != null
                 && isTargetReady
                 && outcome != 1
-                && qemu.role() instanceof QemuRole.Borrowing) {
+                && qemu.role() instanceof QemuRole.BorrowingDisks) {
             serverOf(work.secondary())
                     .hypervisor
-                    .update(peer.withRole(new QemuRole.MigrationReceived(work.runRight())));
+                    .update(peer.withRole(new QemuRole.MigrationReceived(work.replicaId())));
             if (outcome == 0) {
-                updateQemu(qemu.withRole(new QemuRole.MigratedToLender(work.secondary())));
+                updateQemu(qemu.withRole(new QemuRole.MigratedToDiskLender(work.secondary())));
             }
         }
         localServer.pendingWork.remove(work);
-        var current = Objects.requireNonNull(localServer.hypervisor.find(work.runRight()));
+        var current = Objects.requireNonNull(localServer.hypervisor.find(work.replicaId()));
         report(
-                current.role() instanceof QemuRole.MigratedToLender
+                current.role() instanceof QemuRole.MigratedToDiskLender
                         ? new ReplicaInput.SyncCompleted(
-                                work.runRight(), work.secondary(), List.of())
+                                work.replicaId(), work.secondary(), List.of())
                         : new ReplicaInput.SyncFailed(
-                                work.runRight(), work.secondary(), "it broke off", true));
+                                work.replicaId(), work.secondary(), "it broke off", true));
     }
 
     /**
@@ -280,26 +280,26 @@ final class PairModel {
      * undone.
      */
     void advanceSync(PendingWork.Sync work, int outcome) {
-        var qemu = localServer.hypervisor.find(work.runRight());
+        var qemu = localServer.hypervisor.find(work.replicaId());
         if (qemu == null) {
             failSync(work, null, true);
-        } else if (qemu.role() instanceof QemuRole.Borrowing
-                || qemu.role() instanceof QemuRole.MigratedToLender) {
-            migrateToLender(work, qemu, outcome);
+        } else if (qemu.role() instanceof QemuRole.BorrowingDisks
+                || qemu.role() instanceof QemuRole.MigratedToDiskLender) {
+            migrateToDiskLender(work, qemu, outcome);
         } else if (qemu.role().isSyncedWith(work.secondary())) {
             localServer.pendingWork.remove(work);
-            report(new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of()));
-        } else if (outcome == 2 || qemu.isStopped()) {
-            boolean wasModified = work.started() || qemu.role().peer().isPresent();
+            report(new ReplicaInput.SyncCompleted(work.replicaId(), work.secondary(), List.of()));
+        } else if (outcome == 2 || qemu.isSuspendedOrPaused()) {
+            boolean hasSyncStarted = work.started() || qemu.role().peer().isPresent();
             failSync(
                     work,
-                    wasModified ? null : qemu.withRole(new QemuRole.SyncSource(work.secondary())),
+                    hasSyncStarted ? null : qemu.withRole(new QemuRole.SyncSource(work.secondary())),
                     false);
         } else if (outcome == 1) {
             failSync(work, asStandalone(qemu), true);
         } else if (!work.started()) {
             startSync(work, asStandalone(qemu));
-        } else if (qemu.role().equals(work.roleAfterCopy())) {
+        } else if (qemu.role().equals(work.sourceRoleBeforeConfirmation())) {
             completeSync(work, qemu);
         } else {
             finishCopy(work, qemu);
@@ -312,23 +312,23 @@ final class PairModel {
 
     private void startSync(PendingWork.Sync work, QemuModel qemu) {
         boolean hasLease =
-                localServer.leaseExpiryFor(world, work.runRight()) > localServer.clock(world);
+                localServer.leaseExpiryFor(world, work.replicaId()) > localServer.clock(world);
         if (!hasLease || !isSecondaryReady(work)) {
             failSync(work, qemu, true);
             return;
         }
         updateQemu(qemu.withRole(new QemuRole.SyncSource(work.secondary())));
-        localServer.pendingWork.remove(new PendingWork.UndoSync(work.runRight()));
+        localServer.pendingWork.remove(new PendingWork.UndoSync(work.replicaId()));
         localServer.pendingWork.set(localServer.pendingWork.indexOf(work), work.asStarted());
         report(
                 new ReplicaInput.SyncProgressed(
-                        work.runRight(), work.secondary(), SyncStage.MEMORY, 0));
+                        work.replicaId(), work.secondary(), SyncStage.MEMORY, 0));
     }
 
     private boolean isSecondaryReady(PendingWork.Sync work) {
         var peer = canReach(work.secondary()) ? findOnAnyServer(work.secondary()) : null;
         return peer != null
-                && !peer.isStopped()
+                && !peer.isSuspendedOrPaused()
                 && !peer.starting()
                 && peer.role().equals(work.expectedTargetRole());
     }
@@ -340,11 +340,11 @@ final class PairModel {
             return;
         }
         var secondaryServer = serverOf(work.secondary());
-        int vm = world.config.vmIndex(work.runRight().vm());
+        int vmIndex = world.config.vmIndex(work.replicaId().vm());
         if (world.config.hasPairs() && world.config.isEnabled(Rule.DISK_SYNC_BEFORE_LOCKSTEP)) {
-            world.diskCopies.sync(localServer.index, secondaryServer.index, vm);
+            world.diskCopies.sync(localServer.index, secondaryServer.index, vmIndex);
         }
-        updateQemu(qemu.withRole(work.roleAfterCopy()));
+        updateQemu(qemu.withRole(work.sourceRoleBeforeConfirmation()));
         if (work.purpose() == PairPurpose.MIRROR) {
             return;
         }
@@ -352,27 +352,27 @@ final class PairModel {
                 Objects.requireNonNull(findOnAnyServer(work.secondary()))
                         .withRole(
                                 work.purpose() == PairPurpose.MIGRATION
-                                        ? new QemuRole.MigrationReceived(work.runRight())
-                                        : new QemuRole.UnconfirmedSecondary(work.runRight())));
+                                        ? new QemuRole.MigrationReceived(work.replicaId())
+                                        : new QemuRole.UnconfirmedSecondary(work.replicaId())));
     }
 
-    private boolean detectLockstep(RunRight runRight) {
-        var qemu = localServer.hypervisor.find(runRight);
+    private boolean detectLockstep(ReplicaId replicaId) {
+        var qemu = localServer.hypervisor.find(replicaId);
         if (qemu == null
                 || !(qemu.role() instanceof QemuRole.UnconfirmedSecondary(var primary))
-                || qemu.isStopped()
+                || qemu.isSuspendedOrPaused()
                 || !world.isRunning(localServer.nodeIndex())) {
             return false;
         }
         updateQemu(qemu.withRole(new QemuRole.Secondary(primary)));
         world.diskCopies.markSynced(
-                localServer.index, world.config.vmIndex(runRight.vm()), runRight.epoch());
+                localServer.index, world.config.vmIndex(replicaId.vm()), replicaId.epoch());
         return true;
     }
 
     /** Returns whether the secondary should keep waiting, because its sync may still complete. */
     boolean isAwaitingSync(PendingWork.AwaitSync work) {
-        var qemu = localServer.hypervisor.find(work.runRight());
+        var qemu = localServer.hypervisor.find(work.replicaId());
         return qemu != null
                 && (qemu.role().equals(new QemuRole.SyncTarget(work.primary()))
                         || qemu.role().equals(new QemuRole.UnconfirmedSecondary(work.primary()))
@@ -380,13 +380,13 @@ final class PairModel {
                                 && !canReachNode(work.primary())));
     }
 
-    private boolean canReachNode(RunRight runRight) {
-        return canReach(runRight) && world.isRunning(serverOf(runRight).nodeIndex());
+    private boolean canReachNode(ReplicaId replicaId) {
+        return canReach(replicaId) && world.isRunning(serverOf(replicaId).nodeIndex());
     }
 
     /** Reports that the secondary is in sync, unless its role has changed. */
     void reportSyncStatus(PendingWork.AwaitSync work, int outcome) {
-        var qemu = localServer.hypervisor.find(work.runRight());
+        var qemu = localServer.hypervisor.find(work.replicaId());
         if (outcome != 0 || qemu == null) {
             return;
         }
@@ -394,11 +394,11 @@ final class PairModel {
                 || qemu.role().equals(new QemuRole.MigrationReceived(work.primary()))) {
             world.diskCopies.markSynced(
                     localServer.index,
-                    world.config.vmIndex(work.runRight().vm()),
-                    work.runRight().epoch());
-            report(new ReplicaInput.SecondaryInSync(work.runRight(), work.primary()));
+                    world.config.vmIndex(work.replicaId().vm()),
+                    work.replicaId().epoch());
+            report(new ReplicaInput.SecondaryInSync(work.replicaId(), work.primary()));
         } else if (qemu.role().equals(new QemuRole.Secondary(work.primary()))) {
-            report(new ReplicaInput.SecondaryInSync(work.runRight(), work.primary()));
+            report(new ReplicaInput.SecondaryInSync(work.replicaId(), work.primary()));
         }
     }
 
@@ -409,9 +409,9 @@ final class PairModel {
             failSync(work, asStandalone(qemu), true);
             return;
         }
-        updateQemu(qemu.withRole(work.roleAfterSync()));
+        updateQemu(qemu.withRole(work.sourceRoleAfterConfirmation()));
         localServer.pendingWork.remove(work);
-        report(new ReplicaInput.SyncCompleted(work.runRight(), work.secondary(), List.of()));
+        report(new ReplicaInput.SyncCompleted(work.replicaId(), work.secondary(), List.of()));
     }
 
     /** Reports a failed sync, and stores the updated process unless it is null. */
@@ -422,33 +422,33 @@ final class PairModel {
         }
         report(
                 new ReplicaInput.SyncFailed(
-                        work.runRight(), work.secondary(), "it broke off", rolledBack));
+                        work.replicaId(), work.secondary(), "it broke off", rolledBack));
     }
 
     /** Switches the guest from the local disk to its mirror. */
-    void borrow(PendingWork.BorrowDisks work, int outcome) {
-        var qemu = localServer.hypervisor.find(work.runRight());
+    void borrowMirrorDisks(PendingWork.BorrowDisks work, int outcome) {
+        var qemu = localServer.hypervisor.find(work.replicaId());
         if (qemu != null
                 && outcome == 0
-                && !qemu.isStopped()
+                && !qemu.isSuspendedOrPaused()
                 && qemu.role().equals(new QemuRole.Mirrored(work.mirror(), false))
                 && new MirrorModel(world, localServer).canReachMirror(qemu)) {
-            borrow(qemu);
-            qemu = localServer.hypervisor.find(work.runRight());
+            borrowMirrorDisks(qemu);
+            qemu = localServer.hypervisor.find(work.replicaId());
         }
-        boolean isBorrowing =
+        boolean isBorrowingDisks =
                 qemu != null
-                        && qemu.role() instanceof QemuRole.Borrowing(var lender, _)
-                        && lender.equals(work.mirror());
+                        && qemu.role() instanceof QemuRole.BorrowingDisks(var diskLender, _)
+                        && diskLender.equals(work.mirror());
         report(
-                isBorrowing
-                        ? new ReplicaInput.DisksBorrowed(work.runRight(), work.mirror())
-                        : new ReplicaInput.BorrowFailed(
-                                work.runRight(), work.mirror(), "it could not"));
+                isBorrowingDisks
+                        ? new ReplicaInput.DisksBorrowed(work.replicaId(), work.mirror())
+                        : new ReplicaInput.DiskBorrowingFailed(
+                                work.replicaId(), work.mirror(), "it could not"));
     }
 
-    private void borrow(QemuModel qemu) {
-        updateQemu(qemu.withRole(new QemuRole.Borrowing(qemu.role().peer().orElseThrow(), false)));
+    private void borrowMirrorDisks(QemuModel qemu) {
+        updateQemu(qemu.withRole(new QemuRole.BorrowingDisks(qemu.role().peer().orElseThrow(), false)));
     }
 
     /**
@@ -458,67 +458,67 @@ final class PairModel {
     void onDiskFailure(QemuModel qemu) {
         if (qemu.role() instanceof QemuRole.Mirrored
                 && !world.config.isEnabled(Rule.MARK_FAILED_DISK_OUTDATED_FIRST)) {
-            borrow(qemu);
+            borrowMirrorDisks(qemu);
         }
     }
 
     /** Undoes a sync that an earlier node process left unfinished. */
     void undoSync(PendingWork.UndoSync work, int outcome) {
         localServer.pendingWork.remove(work);
-        var qemu = localServer.hypervisor.find(work.runRight());
+        var qemu = localServer.hypervisor.find(work.replicaId());
         if (qemu != null
                 && outcome == 0
-                && !qemu.isStopped()
+                && !qemu.isSuspendedOrPaused()
                 && (qemu.role() instanceof QemuRole.SyncSource
                         || qemu.role() instanceof QemuRole.UnconfirmedMirrored
                         || qemu.role() instanceof QemuRole.UnconfirmedMigrationSent
-                        || qemu.role().isPrimary())) {
+                        || qemu.role().isLockstepPrimary())) {
             updateQemu(asStandalone(qemu));
         }
     }
 
     void goSolo(PendingWork.GoSolo work, int outcome) {
-        var runRight = work.runRight();
+        var replicaId = work.replicaId();
         // Continuing alone cancels any sync in progress.
         localServer.pendingWork.removeIf(pending ->
-                pending instanceof PendingWork.Sync sync && sync.runRight().equals(runRight));
-        var qemu = localServer.hypervisor.find(runRight);
+                pending instanceof PendingWork.Sync sync && sync.replicaId().equals(replicaId));
+        var qemu = localServer.hypervisor.find(replicaId);
         if (qemu != null && !qemu.role().peer().filter(work.loser()::equals).isPresent()) {
             completeSolo(work);
             return;
         }
-        int leaseExpiry = leaseExpiryForSolo(runRight);
+        int leaseExpiry = leaseExpiryForSolo(replicaId);
         if (qemu == null
                 || outcome != 0
-                || qemu.isStopped()
+                || qemu.isSuspendedOrPaused()
                 || leaseExpiry <= localServer.clock(world)
                 || qemu.role().hasNoGuest()
                 || (qemu.role() instanceof QemuRole.MigrationReceived
-                        && world.isLockedElsewhere(localServer, runRight.vm()))) {
+                        && world.isDiskLockedElsewhere(localServer, replicaId.vm()))) {
             localServer.pendingWork.remove(work);
-            report(new ReplicaInput.GoSoloFailed(runRight, work.loser(), "it could not"));
+            report(new ReplicaInput.GoSoloFailed(replicaId, work.loser(), "it could not"));
             return;
         }
-        continueAlone(work, qemu.extendedByGrant(leaseExpiry));
+        advanceSolo(work, qemu.extendedByLeaseGrant(leaseExpiry));
     }
 
-    private int leaseExpiryForSolo(RunRight runRight) {
+    private int leaseExpiryForSolo(ReplicaId replicaId) {
         return world.config.isEnabled(Rule.LEASE_BEFORE_SOLO)
-                ? localServer.leaseExpiryFor(world, runRight)
+                ? localServer.leaseExpiryFor(world, replicaId)
                 : localServer.clock(world) + localServer.leaseTicks;
     }
 
-    private void continueAlone(PendingWork.GoSolo work, QemuModel qemu) {
-        int vm = world.config.vmIndex(work.runRight().vm());
+    private void advanceSolo(PendingWork.GoSolo work, QemuModel qemu) {
+        int vmIndex = world.config.vmIndex(work.replicaId().vm());
         if (qemu.role() instanceof QemuRole.TakingOver) {
-            world.diskCopies.mergeOverlay(localServer.index, vm);
+            world.diskCopies.mergeOverlay(localServer.index, vmIndex);
             updateQemu(asStandalone(qemu));
             completeSolo(work);
             return;
         }
-        checkNoAcknowledgedWriteLost(work.runRight(), "goes on alone");
-        if (qemu.role().isSecondary()) {
-            world.diskCopies.takeOver(localServer.index, vm);
+        checkNoAcknowledgedWriteLost(work.replicaId(), "goes on alone");
+        if (qemu.role().isLockstepSecondary()) {
+            world.diskCopies.takeOver(localServer.index, vmIndex);
             updateQemu(
                     qemu.withRole(new QemuRole.TakingOver(work.loser())).withOutputBlocked(false));
         } else {
@@ -529,7 +529,7 @@ final class PairModel {
 
     private void completeSolo(PendingWork.GoSolo work) {
         localServer.pendingWork.remove(work);
-        report(new ReplicaInput.WentSolo(work.runRight(), work.loser(), List.of()));
+        report(new ReplicaInput.WentSolo(work.replicaId(), work.loser(), List.of()));
     }
 
     // Failure detection
@@ -540,25 +540,25 @@ final class PairModel {
      */
     boolean checkReplication(QemuModel qemu, boolean spuriousFailure) {
         if (qemu.role() instanceof QemuRole.UnconfirmedSecondary) {
-            return detectLockstep(qemu.runRight());
+            return detectLockstep(qemu.replicaId());
         }
-        if (qemu.role() instanceof QemuRole.Mirrored || qemu.role() instanceof QemuRole.Borrowing) {
-            return new MirrorModel(world, localServer).checkReplication(qemu, spuriousFailure);
+        if (qemu.role() instanceof QemuRole.Mirrored || qemu.role() instanceof QemuRole.BorrowingDisks) {
+            return new MirrorModel(world, localServer).reportMirrorLossIfUnreachable(qemu, spuriousFailure);
         }
-        if (!qemu.role().isLockstepConfirmed() || localServer.hasProblem(qemu.runRight())) {
+        if (!qemu.role().isLockstepConfirmed() || localServer.hasProblem(qemu.replicaId())) {
             return false;
         }
-        if (qemu.isStopped()) {
+        if (qemu.isSuspendedOrPaused()) {
             report(
                     new ReplicaInput.ProblemDetected(
-                            qemu.runRight(),
-                            new VmInput.ReplicaHung(qemu.runRight(), "no answer")));
+                            qemu.replicaId(),
+                            new VmInput.ReplicaHung(qemu.replicaId(), "no answer")));
             return true;
         }
         if (!spuriousFailure && isConnected(qemu)) {
             return false;
         }
-        onPeerLost(qemu.runRight(), qemu.role().peer().orElseThrow());
+        onPeerLost(qemu.replicaId(), qemu.role().peer().orElseThrow());
         return true;
     }
 
@@ -569,7 +569,7 @@ final class PairModel {
     void onResumed(QemuModel qemu) {
         if (qemu.role().isLockstepConfirmed()
                 && world.config.isEnabled(Rule.BLOCK_OUTPUT_BEFORE_RESUME)) {
-            onPeerLost(qemu.runRight(), qemu.role().peer().orElseThrow());
+            onPeerLost(qemu.replicaId(), qemu.role().peer().orElseThrow());
         }
     }
 
@@ -577,8 +577,8 @@ final class PairModel {
      * Blocks the replica's output and reports the loss. The VM's entity then decides which replica
      * continues.
      */
-    void onPeerLost(RunRight runRight, RunRight peer) {
-        var qemu = localServer.hypervisor.find(runRight);
+    void onPeerLost(ReplicaId replicaId, ReplicaId peer) {
+        var qemu = localServer.hypervisor.find(replicaId);
         if (qemu != null
                 && qemu.role().isLockstepConfirmed()
                 && world.config.isEnabled(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS)) {
@@ -587,12 +587,12 @@ final class PairModel {
         if (qemu != null && qemu.role() instanceof QemuRole.Mirrored(var secondary, _)) {
             updateQemu(qemu.withRole(new QemuRole.Mirrored(secondary, true)));
         }
-        if (qemu != null && qemu.role() instanceof QemuRole.Borrowing(var lender, _)) {
-            updateQemu(qemu.withRole(new QemuRole.Borrowing(lender, true)));
+        if (qemu != null && qemu.role() instanceof QemuRole.BorrowingDisks(var diskLender, _)) {
+            updateQemu(qemu.withRole(new QemuRole.BorrowingDisks(diskLender, true)));
         }
         report(
                 new ReplicaInput.ProblemDetected(
-                        runRight, new VmInput.PeerLost(runRight, peer, "it is gone")));
+                        replicaId, new VmInput.PeerLost(replicaId, peer, "it is gone")));
     }
 
     private void updateQemu(QemuModel qemu) {

@@ -11,20 +11,20 @@ import java.util.Optional;
  *
  * @param detector empty on a secondary until the first heartbeat arrives, because the primary may
  *     not be in lockstep yet
- * @param pendingVouch the tick at which this replica asked its peer to vouch (to confirm that
+ * @param extensionRequestedAt the tick at which this replica asked its peer to vouch (to confirm that
  *     lockstep is intact), if the reply is still in flight
  */
 record PeerMonitor(
-        ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> pendingVouch) {
+        ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> extensionRequestedAt) {
     private static final Duration TIMEOUT = Duration.ofSeconds(WorldConfig.HEARTBEAT_TIMEOUT_TICKS);
 
     record CheckResult(PeerMonitor next, boolean becameSilent) {}
 
-    static PeerMonitor of(ActivePair pair, int clock) {
+    static PeerMonitor of(ActivePair pair, int tick) {
         return new PeerMonitor(
                 pair,
                 pair.isPrimary()
-                        ? Optional.of(PeerSilenceDetector.startingAt(toDuration(clock)))
+                        ? Optional.of(PeerSilenceDetector.startingAt(toDuration(tick)))
                         : Optional.empty(),
                 Optional.empty());
     }
@@ -37,8 +37,8 @@ record PeerMonitor(
                 : current;
     }
 
-    private static Duration toDuration(int clock) {
-        return Duration.ofSeconds(clock);
+    private static Duration toDuration(int tick) {
+        return Duration.ofSeconds(tick);
     }
 
     boolean sendsHeartbeatsTo(ActivePair other) {
@@ -47,13 +47,13 @@ record PeerMonitor(
                 && pair.peer().equals(other.local());
     }
 
-    CheckResult check(int clock, boolean heartbeatReceived) {
-        var now = toDuration(clock);
+    CheckResult check(int tick, boolean heartbeatReceived) {
+        var now = toDuration(tick);
         if (heartbeatReceived) {
             return new CheckResult(
-                    with(
+                    withDetector(
                             detector.map(current ->
-                                            current.onHeartbeat(now).check(now, TIMEOUT).next())
+                                            current.onHeartbeat(now).check(now, TIMEOUT).updatedDetector())
                                     .orElseGet(() -> PeerSilenceDetector.startingAt(now))),
                     false);
         }
@@ -61,35 +61,35 @@ record PeerMonitor(
             return new CheckResult(this, false);
         }
         var result = detector.get().check(now, TIMEOUT);
-        return new CheckResult(with(result.next()), result.becameSilent());
+        return new CheckResult(withDetector(result.updatedDetector()), result.becameSilent());
     }
 
-    private PeerMonitor with(PeerSilenceDetector next) {
-        return new PeerMonitor(pair, Optional.of(next), pendingVouch);
+    private PeerMonitor withDetector(PeerSilenceDetector newDetector) {
+        return new PeerMonitor(pair, Optional.of(newDetector), extensionRequestedAt);
     }
 
-    PeerMonitor with(Optional<Integer> requestedAt) {
+    PeerMonitor withExtensionRequestedAt(Optional<Integer> requestedAt) {
         return new PeerMonitor(pair, detector, requestedAt);
     }
 
     boolean hasReportedSilence() {
-        return detector.filter(PeerSilenceDetector::reported).isPresent();
+        return detector.filter(PeerSilenceDetector::hasReportedSilence).isPresent();
     }
 
     /** Returns a copy with relative times, so that equivalent states compare equal. */
-    PeerMonitor relativeTo(int clock, int leaseTicks) {
+    PeerMonitor relativeTo(int tick, int leaseTicks) {
         return new PeerMonitor(
                 pair,
                 detector.map(current ->
                         new PeerSilenceDetector(
-                                elapsed(clock, current.lastHeartbeatAt()),
-                                elapsed(clock, current.lastCheckAt()),
-                                current.reported())),
-                pendingVouch.map(requestedAt -> Math.max(0, requestedAt + leaseTicks - clock)));
+                                elapsed(tick, current.lastHeartbeatAt()),
+                                elapsed(tick, current.lastCheckAt()),
+                                current.hasReportedSilence())),
+                extensionRequestedAt.map(requestedAt -> Math.max(0, requestedAt + leaseTicks - tick)));
     }
 
-    private static Duration elapsed(int clock, Duration since) {
+    private static Duration elapsed(int tick, Duration since) {
         return toDuration(
-                Math.min(WorldConfig.HEARTBEAT_TIMEOUT_TICKS + 1, clock - (int) since.toSeconds()));
+                Math.min(WorldConfig.HEARTBEAT_TIMEOUT_TICKS + 1, tick - (int) since.toSeconds()));
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.explore;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.replica.ReplicaInput;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 
 /** A pending hypervisor operation or notification on a simulated server. */
 sealed interface PendingWork {
@@ -14,36 +14,36 @@ sealed interface PendingWork {
 
     record Reattach() implements PendingWork {}
 
-    record Launch(RunRight runRight, DiskHistory history) implements PendingWork {}
+    record Launch(ReplicaId replicaId, DiskHistory history) implements PendingWork {}
 
-    record Terminate(RunRight runRight, boolean afterFailedStart) implements PendingWork {}
+    record Terminate(ReplicaId replicaId, boolean afterFailedStart) implements PendingWork {}
 
     record CleanUp() implements PendingWork {}
 
     /** Starts a secondary that waits for its primary. */
-    record PrepareSecondary(RunRight runRight, RunRight primary, PairPurpose purpose)
+    record PrepareSecondary(ReplicaId replicaId, ReplicaId primary, PairPurpose purpose)
             implements PendingWork {}
 
     /**
      * Waits on the secondary's server for the sync to complete, and then reports the completion.
      */
-    record AwaitSync(RunRight runRight, RunRight primary) implements PendingWork {}
+    record AwaitSync(ReplicaId replicaId, ReplicaId primary) implements PendingWork {}
 
     /**
      * Copies a VM to a second server in several stages. The purpose is lockstep, disk mirroring or
      * migration.
      */
-    record Sync(RunRight runRight, RunRight secondary, PairPurpose purpose, boolean started)
+    record Sync(ReplicaId replicaId, ReplicaId secondary, PairPurpose purpose, boolean started)
             implements PendingWork {
         Sync asStarted() {
-            return new Sync(runRight, secondary, purpose, true);
+            return new Sync(replicaId, secondary, purpose, true);
         }
 
         QemuRole expectedTargetRole() {
-            return PendingWork.initialTargetRole(purpose, runRight);
+            return PendingWork.initialTargetRole(purpose, replicaId);
         }
 
-        QemuRole roleAfterCopy() {
+        QemuRole sourceRoleBeforeConfirmation() {
             return switch (purpose) {
                 case LOCKSTEP -> new QemuRole.UnconfirmedPrimary(secondary);
                 case MIRROR -> new QemuRole.UnconfirmedMirrored(secondary);
@@ -51,7 +51,7 @@ sealed interface PendingWork {
             };
         }
 
-        QemuRole roleAfterSync() {
+        QemuRole sourceRoleAfterConfirmation() {
             return switch (purpose) {
                 case LOCKSTEP -> new QemuRole.Primary(secondary);
                 case MIRROR -> new QemuRole.Mirrored(secondary, false);
@@ -60,7 +60,7 @@ sealed interface PendingWork {
         }
     }
 
-    static QemuRole initialTargetRole(PairPurpose purpose, RunRight primary) {
+    static QemuRole initialTargetRole(PairPurpose purpose, ReplicaId primary) {
         return purpose == PairPurpose.MIRROR
                 ? new QemuRole.Mirror(primary)
                 : new QemuRole.SyncTarget(primary);
@@ -70,13 +70,13 @@ sealed interface PendingWork {
      * Makes a replica continue without its peer, the {@code loser}. A secondary needs a second
      * stage to merge its overlay files into its disks.
      */
-    record GoSolo(RunRight runRight, RunRight loser) implements PendingWork {}
+    record GoSolo(ReplicaId replicaId, ReplicaId loser) implements PendingWork {}
 
     /** Switches the guest from its local disks to the copy on its mirror server. */
-    record BorrowDisks(RunRight runRight, RunRight mirror) implements PendingWork {}
+    record BorrowDisks(ReplicaId replicaId, ReplicaId mirror) implements PendingWork {}
 
     /** Undoes a sync that an earlier node process left unfinished. */
-    record UndoSync(RunRight runRight) implements PendingWork {}
+    record UndoSync(ReplicaId replicaId) implements PendingWork {}
 
     /** Delivers an input to the replica's state machine. */
     record Notify(ReplicaInput input) implements PendingWork {}

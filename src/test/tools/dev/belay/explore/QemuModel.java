@@ -1,6 +1,6 @@
 package dev.belay.explore;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import io.soabase.recordbuilder.core.RecordBuilder;
 
 /**
@@ -21,7 +21,7 @@ import io.soabase.recordbuilder.core.RecordBuilder;
  */
 @RecordBuilder
 record QemuModel(
-        RunRight runRight,
+        ReplicaId replicaId,
         boolean starting,
         boolean suspended,
         boolean paused,
@@ -41,9 +41,9 @@ record QemuModel(
         KILLED
     }
 
-    static QemuModel started(RunRight runRight, boolean starting, int leaseExpiry) {
+    static QemuModel launched(ReplicaId replicaId, boolean starting, int leaseExpiry) {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 false,
                 false,
@@ -56,9 +56,9 @@ record QemuModel(
     }
 
     static QemuModel awaitingSync(
-            RunRight runRight, boolean starting, int leaseExpiry, QemuRole role) {
+            ReplicaId replicaId, boolean starting, int leaseExpiry, QemuRole role) {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 false,
                 false,
@@ -70,13 +70,13 @@ record QemuModel(
                 false);
     }
 
-    boolean isStopped() {
+    boolean isSuspendedOrPaused() {
         return suspended || paused;
     }
 
     QemuModel withSuspended(boolean value) {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 value,
                 paused,
@@ -90,7 +90,7 @@ record QemuModel(
 
     QemuModel withPaused(boolean value) {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 suspended,
                 value,
@@ -103,7 +103,7 @@ record QemuModel(
     }
 
     /** Returns whether the watchdog pauses the replica at its deadline, instead of killing it. */
-    boolean mayBePaused() {
+    boolean pausesAtDeadline() {
         return !starting
                 && !(role instanceof QemuRole.SyncTarget
                         || role instanceof QemuRole.UnconfirmedSecondary);
@@ -111,7 +111,7 @@ record QemuModel(
 
     QemuModel withWatchdog(WatchdogState value) {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 suspended,
                 paused,
@@ -132,7 +132,7 @@ record QemuModel(
 
     QemuModel withOutputBlocked(boolean value) {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 suspended,
                 paused,
@@ -163,7 +163,7 @@ record QemuModel(
 
     QemuModel withLockstepCommitted() {
         return new QemuModel(
-                runRight,
+                replicaId,
                 starting,
                 suspended,
                 paused,
@@ -179,14 +179,14 @@ record QemuModel(
      * Extends the deadline because the peer has vouched (confirmed) that lockstep is intact. This
      * never resumes a paused replica.
      */
-    QemuModel extendedByVouch(int expiry) {
-        return paused ? this : extendedByGrant(expiry);
+    QemuModel extendedByPeer(int expiry) {
+        return paused ? this : extendedByLeaseGrant(expiry);
     }
 
     /**
      * Extends the deadline after a lease grant, and resumes the replica if the watchdog paused it.
      */
-    QemuModel extendedByGrant(int leaseExpiry) {
+    QemuModel extendedByLeaseGrant(int leaseExpiry) {
         return QemuModelBuilder.builder(this)
                 .paused(paused && watchdog != WatchdogState.RUNNING)
                 .deadline(

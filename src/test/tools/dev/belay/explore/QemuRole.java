@@ -1,7 +1,7 @@
 package dev.belay.explore;
 
 import dev.belay.decision.replica.ReplicaState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.Optional;
 
 /**
@@ -13,24 +13,24 @@ sealed interface QemuRole {
     record Alone() implements QemuRole {}
 
     /** The guest keeps running while it is copied to the secondary. */
-    record SyncSource(RunRight secondary) implements QemuRole {}
+    record SyncSource(ReplicaId secondary) implements QemuRole {}
 
-    record UnconfirmedPrimary(RunRight secondary) implements QemuRole {}
+    record UnconfirmedPrimary(ReplicaId secondary) implements QemuRole {}
 
-    record Primary(RunRight secondary) implements QemuRole {}
+    record Primary(ReplicaId secondary) implements QemuRole {}
 
     /** A secondary that has received neither memory nor disks yet. */
-    record SyncTarget(RunRight primary) implements QemuRole {}
+    record SyncTarget(ReplicaId primary) implements QemuRole {}
 
     /** The secondary's disk copy still counts as incomplete in this role. */
-    record UnconfirmedSecondary(RunRight primary) implements QemuRole {}
+    record UnconfirmedSecondary(ReplicaId primary) implements QemuRole {}
 
-    record Secondary(RunRight primary) implements QemuRole {}
+    record Secondary(ReplicaId primary) implements QemuRole {}
 
     /** A secondary that has taken over, but has not merged its overlay files into its disks yet. */
-    record TakingOver(RunRight primary) implements QemuRole {}
+    record TakingOver(ReplicaId primary) implements QemuRole {}
 
-    record UnconfirmedMirrored(RunRight secondary) implements QemuRole {}
+    record UnconfirmedMirrored(ReplicaId secondary) implements QemuRole {}
 
     /**
      * Writes are acknowledged only once the mirror has them.
@@ -38,36 +38,36 @@ sealed interface QemuRole {
      * @param disconnected whether the connection to the mirror is permanently closed, so that
      *     writes hang
      */
-    record Mirrored(RunRight secondary, boolean disconnected) implements QemuRole {}
+    record Mirrored(ReplicaId secondary, boolean disconnected) implements QemuRole {}
 
     /**
      * The guest has abandoned its local disk and uses only the mirror.
      *
-     * @param lender the mirror whose disks the guest borrows
+     * @param diskLender the mirror whose disks the guest borrows
      * @param disconnected whether the connection to the mirror is permanently closed
      */
-    record Borrowing(RunRight lender, boolean disconnected) implements QemuRole {}
+    record BorrowingDisks(ReplicaId diskLender, boolean disconnected) implements QemuRole {}
 
     /** The guest has migrated to the server whose disks it borrowed, and never resumes here. */
-    record MigratedToLender(RunRight lender) implements QemuRole {}
+    record MigratedToDiskLender(ReplicaId diskLender) implements QemuRole {}
 
     /** A mirror whose disks are borrowed. It is ready for the guest to migrate to its server. */
-    record MirrorAwaitingGuest(RunRight primary) implements QemuRole {}
+    record MirrorAwaitingGuest(ReplicaId primary) implements QemuRole {}
 
     /** A process that stores a disk copy and runs no guest. The copy may be incomplete. */
-    record Mirror(RunRight primary) implements QemuRole {}
+    record Mirror(ReplicaId primary) implements QemuRole {}
 
-    record UnconfirmedMigrationSent(RunRight secondary) implements QemuRole {}
+    record UnconfirmedMigrationSent(ReplicaId secondary) implements QemuRole {}
 
     /** A migration source that has transferred its guest. The guest is paused on both servers. */
-    record MigrationSent(RunRight secondary) implements QemuRole {}
+    record MigrationSent(ReplicaId secondary) implements QemuRole {}
 
     /** A migration target that has received the guest. It waits for the command to resume. */
-    record MigrationReceived(RunRight primary) implements QemuRole {}
+    record MigrationReceived(ReplicaId primary) implements QemuRole {}
 
     QemuRole ALONE = new Alone();
 
-    default Optional<RunRight> peer() {
+    default Optional<ReplicaId> peer() {
         return switch (this) {
             case Alone _ -> Optional.empty();
             case SyncSource(var secondary) -> Optional.of(secondary);
@@ -79,8 +79,8 @@ sealed interface QemuRole {
             case TakingOver(var primary) -> Optional.of(primary);
             case UnconfirmedMirrored(var secondary) -> Optional.of(secondary);
             case Mirrored(var secondary, _) -> Optional.of(secondary);
-            case Borrowing(var lender, _) -> Optional.of(lender);
-            case MigratedToLender(var lender) -> Optional.of(lender);
+            case BorrowingDisks(var diskLender, _) -> Optional.of(diskLender);
+            case MigratedToDiskLender(var diskLender) -> Optional.of(diskLender);
             case MirrorAwaitingGuest(var primary) -> Optional.of(primary);
             case Mirror(var primary) -> Optional.of(primary);
             case UnconfirmedMigrationSent(var secondary) -> Optional.of(secondary);
@@ -93,18 +93,18 @@ sealed interface QemuRole {
      * Returns whether this is a lockstep primary, whose output is buffered until the secondary
      * produces identical output.
      */
-    default boolean isPrimary() {
+    default boolean isLockstepPrimary() {
         return this instanceof UnconfirmedPrimary || this instanceof Primary;
     }
 
-    default boolean isSecondary() {
+    default boolean isLockstepSecondary() {
         return this instanceof UnconfirmedSecondary || this instanceof Secondary;
     }
 
-    default boolean waitsForMirror() {
+    default boolean needsMirrorToAcknowledgeWrites() {
         return this instanceof UnconfirmedMirrored
                 || this instanceof Mirrored
-                || this instanceof Borrowing;
+                || this instanceof BorrowingDisks;
     }
 
     default boolean hasNoGuest() {
@@ -114,7 +114,7 @@ sealed interface QemuRole {
     }
 
     /** Returns whether this replica has opened the VM's shared disks. */
-    default boolean usesDisks() {
+    default boolean hasOpenedSharedDisks() {
         return !hasNoGuest() && !(this instanceof MigrationReceived);
     }
 
@@ -125,11 +125,11 @@ sealed interface QemuRole {
     default boolean isPausedForMigration() {
         return this instanceof UnconfirmedMigrationSent
                 || this instanceof MigrationSent
-                || this instanceof MigratedToLender
+                || this instanceof MigratedToDiskLender
                 || this instanceof MigrationReceived;
     }
 
-    default boolean isSyncedWith(RunRight secondary) {
+    default boolean isSyncedWith(ReplicaId secondary) {
         return (this instanceof Primary
                         || this instanceof Mirrored
                         || this instanceof MigrationSent)
@@ -154,8 +154,8 @@ sealed interface QemuRole {
             case TakingOver(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());
             case UnconfirmedMirrored(var secondary) -> new ReplicaState.Syncing(secondary, false);
             case Mirrored(var secondary, _) -> new ReplicaState.Syncing(secondary, false);
-            case Borrowing(var lender, _) -> new ReplicaState.Borrowing(lender, 0, false);
-            case MigratedToLender(var lender) -> new ReplicaState.Borrowing(lender, 0, false);
+            case BorrowingDisks(var diskLender, _) -> new ReplicaState.BorrowingDisks(diskLender, 0, false);
+            case MigratedToDiskLender(var diskLender) -> new ReplicaState.BorrowingDisks(diskLender, 0, false);
             case MirrorAwaitingGuest(var primary) ->
                     new ReplicaState.Secondary(primary, Optional.empty());
             case Mirror(var primary) -> new ReplicaState.Secondary(primary, Optional.empty());

@@ -62,7 +62,7 @@ final class RandomWalk {
         return transitions;
     }
 
-    Optional<Violation> run(int steps) {
+    Optional<Violation> run(int stepCount) {
         boolean afterRepair = false;
         var scheduler = new FairScheduler(world, stepper);
         try {
@@ -70,11 +70,11 @@ final class RandomWalk {
                 scheduler.startCluster();
             }
             if (random.nextInt(4) == 0) {
-                for (int i = 0; i < steps; i++) {
+                for (int i = 0; i < stepCount; i++) {
                     takeRandomStep();
                 }
             } else {
-                runDisturbedRounds(scheduler, steps);
+                runDisturbedRounds(scheduler, stepCount);
             }
             scheduler.stepFilter = _ -> true;
             scheduler.agentBehavior = FairScheduler.FenceAgentBehavior.WORKS;
@@ -106,10 +106,10 @@ final class RandomWalk {
     }
 
     /** Runs normal rounds, but randomly delays, duplicates, drops or fails their steps. */
-    private void runDisturbedRounds(FairScheduler scheduler, int steps) {
+    private void runDisturbedRounds(FairScheduler scheduler, int stepCount) {
         var deliveryTicks = new HashMap<Integer, Integer>();
-        scheduler.stepFilter = step -> disturb(deliveryTicks, step);
-        int targetStepCount = stepper.takenSteps.size() + steps;
+        scheduler.stepFilter = step -> disturbAndAllow(deliveryTicks, step);
+        int targetStepCount = stepper.takenSteps.size() + stepCount;
         while (stepper.takenSteps.size() < targetStepCount) {
             scheduler.agentBehavior =
                     FairScheduler.FenceAgentBehavior.values()[
@@ -119,7 +119,7 @@ final class RandomWalk {
     }
 
     /** Randomly injects other steps, and returns whether the scheduled step may run now. */
-    private boolean disturb(Map<Integer, Integer> deliveryTicks, Step step) {
+    private boolean disturbAndAllow(Map<Integer, Integer> deliveryTicks, Step step) {
         int roll = random.nextInt(25 * faultRarity);
         if (roll == 0) {
             faultStep().ifPresent(stepper::take);
@@ -134,7 +134,7 @@ final class RandomWalk {
         if (config.allowsMaintenance() && random.nextInt(60) == 0) {
             stepper.take(maintenanceStep());
         }
-        if (config.hasOperator() && random.nextInt(60) == 0) {
+        if (config.allowsOperatorChanges() && random.nextInt(60) == 0) {
             stepper.take(operatorStep());
         }
         return switch (step.verb()) {
@@ -190,13 +190,13 @@ final class RandomWalk {
             stepper.take(maintenanceStep());
             return;
         }
-        if (config.hasOperator() && random.nextInt(100) == 0) {
+        if (config.allowsOperatorChanges() && random.nextInt(100) == 0) {
             stepper.take(operatorStep());
             return;
         }
         // Pekko sharding restarts a stopped entity on demand.
         int entityIndex = random.nextInt(world.entityCount());
-        if (world.instanceCount(world.entityId(entityIndex)) == 0 && random.nextInt(8) == 0) {
+        if (world.entityInstanceCount(world.entityId(entityIndex)) == 0 && random.nextInt(8) == 0) {
             stepper.take(
                     Step.of(Verb.RECOVER, entityIndex, random.nextInt(world.jvmStates.length)));
         } else {
@@ -209,7 +209,7 @@ final class RandomWalk {
         if (roll < 440) {
             return messageStep();
         } else if (roll < 560) {
-            return workStep();
+            return completeOperationStep();
         } else if (roll < 575) {
             return failureDetectionStep();
         } else if (roll < 585) {
@@ -251,18 +251,18 @@ final class RandomWalk {
     }
 
     private Optional<Step> messageStep() {
-        if (world.network.isEmpty()) {
+        if (world.messagesInFlight.isEmpty()) {
             return Optional.empty();
         }
-        int size = world.network.size();
+        int size = world.messagesInFlight.size();
         int index = random.nextInt(3) > 0 ? 0 : random.nextInt(size);
         // Skip ahead to a deliverable message.
         for (int tries = 0;
-                tries < size && !world.isDeliverable(world.network.get(index));
+                tries < size && !world.isDeliverable(world.messagesInFlight.get(index));
                 tries++) {
             index = (index + 1) % size;
         }
-        var envelope = world.network.get(index);
+        var envelope = world.messagesInFlight.get(index);
         int roll = random.nextInt(20 * faultRarity);
         if (roll == 0) {
             return stepOf(Verb.DROP_MESSAGE, envelope.id());
@@ -277,7 +277,7 @@ final class RandomWalk {
         return stepOf(Verb.DELIVER, envelope.id(), 0, random.nextInt(4) == 0 ? 1 : 0);
     }
 
-    private Optional<Step> workStep() {
+    private Optional<Step> completeOperationStep() {
         var server = world.servers[random.nextInt(serverCount())];
         if (server.pendingWork.isEmpty()) {
             return Optional.empty();
@@ -299,7 +299,7 @@ final class RandomWalk {
         if (entity.timers.isEmpty()) {
             return Optional.empty();
         }
-        int instance = world.instance(entity.entityId, 0) == entity ? 0 : 1;
+        int instance = world.entityInstance(entity.entityId, 0) == entity ? 0 : 1;
         return stepOf(
                 Verb.FIRE_TIMER,
                 world.entityIndex(entity.entityId),

@@ -142,17 +142,17 @@ public enum Rule {
     /** The name in scenarios, saved traces and command lines. */
     private final String label;
 
-    private final String ruleNumbers;
-    private final ProtectionLevel level;
+    private final String safetyDocSections;
+    private final ProtectionLevel minLevel;
 
-    Rule(String label, String ruleNumbers) {
-        this(label, ruleNumbers, ProtectionLevel.RESTART);
+    Rule(String label, String safetyDocSections) {
+        this(label, safetyDocSections, ProtectionLevel.RESTART);
     }
 
-    Rule(String label, String ruleNumbers, ProtectionLevel level) {
+    Rule(String label, String safetyDocSections, ProtectionLevel minLevel) {
         this.label = label;
-        this.ruleNumbers = ruleNumbers;
-        this.level = level;
+        this.safetyDocSections = safetyDocSections;
+        this.minLevel = minLevel;
     }
 
     /** Returns the rule with this label, ignoring case and treating hyphens as underscores. */
@@ -169,13 +169,13 @@ public enum Rule {
     }
 
     /** Returns the lowest protection level to which the rule applies. */
-    public ProtectionLevel level() {
-        return level;
+    public ProtectionLevel minLevel() {
+        return minLevel;
     }
 
     /** Returns the rule's numbers in safety.md. */
-    public String ruleNumbers() {
-        return ruleNumbers;
+    public String safetyDocSections() {
+        return safetyDocSections;
     }
 
     @Override

@@ -64,13 +64,13 @@ public final class Scenario {
         boolean hasNoFenceAgent = fenceAgent.equals("none");
         var config =
                 WorldConfig.of(serverCount, vmCount, level, WorldConfig.toRuleSet(disabledRules))
-                        .withHardware(!hasNoFenceAgent, sharedDisks)
+                        .withFenceAgentsAndSharedDisks(!hasNoFenceAgent, sharedDisks)
                         .withMirrors(mirrored)
                         .withMaintenance(
                                 actionLines.stream()
                                         .anyMatch(command ->
                                                 command.matches("(maintain|memory-is) .*")))
-                        .withOperator(
+                        .withOperatorChanges(
                                 actionLines.stream()
                                         .anyMatch(command -> command.startsWith("lease-is ")));
         var scenario =
@@ -99,22 +99,22 @@ public final class Scenario {
             log.add("BROKEN: " + e.getMessage());
         }
         for (int vm = 0; vm < world.config.vms().size(); vm++) {
-            log.add(summary(vm));
+            log.add(summarizeVm(vm));
         }
         return String.join("\n", log) + "\n";
     }
 
-    private String summary(int vm) {
+    private String summarizeVm(int vm) {
         var name = world.config.vms().get(vm);
         var replicas = new ArrayList<String>();
         for (var server : world.servers) {
             for (var qemu : server.hypervisor.qemus) {
-                if (qemu.runRight().vm().equals(name)) {
-                    boolean active = server.hypervisor.isActive(world, qemu);
+                if (qemu.replicaId().vm().equals(name)) {
+                    boolean active = server.hypervisor.isVisibleToClients(world, qemu);
                     replicas.add(
                             "%s on %s%s"
                                     .formatted(
-                                            qemu.runRight().epoch(),
+                                            qemu.replicaId().epoch(),
                                             server.name(),
                                             active ? "" : ", mute"));
                 }
@@ -123,7 +123,7 @@ public final class Scenario {
         return "%s: %s; copies: %s"
                 .formatted(
                         name,
-                        TraceFormat.state(world.journal.vm(vm)),
+                        TraceFormat.describeState(world.journal.vmState(vm)),
                         replicas.isEmpty() ? "none" : String.join("; ", replicas));
     }
 
@@ -228,8 +228,8 @@ public final class Scenario {
     }
 
     private void dropMessages(String kind) {
-        for (var envelope : List.copyOf(world.network)) {
-            if (kind(envelope.message()).equals(kind)) {
+        for (var envelope : List.copyOf(world.messagesInFlight)) {
+            if (messageKind(envelope.message()).equals(kind)) {
                 takeStep(Verb.DROP_MESSAGE, envelope.id());
             }
         }
@@ -240,7 +240,7 @@ public final class Scenario {
         for (var server : world.servers) {
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 boolean matchesServer = serverName.isEmpty() || server.name().equals(serverName);
-                if (matchesServer && server.hypervisor.qemus.get(i).runRight().vm().equals(name)) {
+                if (matchesServer && server.hypervisor.qemus.get(i).replicaId().vm().equals(name)) {
                     takeStep(verb, server.index, i);
                     return;
                 }
@@ -251,8 +251,8 @@ public final class Scenario {
 
     private boolean allowsStep(Step step) {
         if (step.verb() == Verb.DELIVER) {
-            var envelope = world.message(step.a());
-            return envelope == null || !heldMessageKinds.contains(kind(envelope.message()));
+            var envelope = world.findEnvelope(step.a());
+            return envelope == null || !heldMessageKinds.contains(messageKind(envelope.message()));
         }
         if (step.verb() == Verb.COMPLETE_OPERATION) {
             var server = world.servers[step.a()];
@@ -271,17 +271,17 @@ public final class Scenario {
 
     private static boolean isMergingOverlays(ServerModel server, int workIndex) {
         return server.pendingWork.get(workIndex) instanceof PendingWork.GoSolo goSolo
-                && server.hypervisor.find(goSolo.runRight()) instanceof QemuModel qemu
+                && server.hypervisor.find(goSolo.replicaId()) instanceof QemuModel qemu
                 && qemu.role() instanceof QemuRole.TakingOver;
     }
 
-    private static String kind(Message message) {
+    private static String messageKind(Message message) {
         return switch (message) {
             case Message.ToVm(_, var input) -> input.getClass().getSimpleName();
             case Message.ToServer(_, var input) -> input.getClass().getSimpleName();
             case Message.CommandToNode(_, var command) -> command.getClass().getSimpleName();
             case Message.ToNode(_, var input) -> input.getClass().getSimpleName();
-            case Message.Welcome _ -> "Admitted";
+            case Message.Admission _ -> "Admitted";
             case Message.LeaseReply _ -> "LeaseReply";
             case Message.LateAppend _ -> "Append";
         };

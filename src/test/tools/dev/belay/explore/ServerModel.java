@@ -16,7 +16,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -88,27 +88,27 @@ final class ServerModel {
         epochFloors = new HashMap<>();
     }
 
-    private ServerModel(ServerModel other) {
-        index = other.index;
-        config = other.config;
-        hypervisor = new HypervisorModel(this, other.hypervisor);
-        poweredOn = other.poweredOn;
-        bootCount = other.bootCount;
-        incarnationState = other.incarnationState;
-        replicas = new HashMap<>(other.replicas);
-        leasedIncarnation = other.leasedIncarnation;
-        leaseExpiry = other.leaseExpiry;
-        leaseTicks = other.leaseTicks;
-        configuredLeaseTicks = other.configuredLeaseTicks;
-        grantExpiries = new HashMap<>(other.grantExpiries);
-        cleanedUpIncarnations = new HashSet<>(other.cleanedUpIncarnations);
-        pendingWork = new ArrayList<>(other.pendingWork);
-        peerMonitors = new HashMap<>(other.peerMonitors);
-        savedIncarnation = other.savedIncarnation;
-        savedCleanedUp = other.savedCleanedUp;
-        savedBootCount = other.savedBootCount;
-        savedLeaseTicks = other.savedLeaseTicks;
-        epochFloors = new HashMap<>(other.epochFloors);
+    private ServerModel(ServerModel source) {
+        index = source.index;
+        config = source.config;
+        hypervisor = new HypervisorModel(this, source.hypervisor);
+        poweredOn = source.poweredOn;
+        bootCount = source.bootCount;
+        incarnationState = source.incarnationState;
+        replicas = new HashMap<>(source.replicas);
+        leasedIncarnation = source.leasedIncarnation;
+        leaseExpiry = source.leaseExpiry;
+        leaseTicks = source.leaseTicks;
+        configuredLeaseTicks = source.configuredLeaseTicks;
+        grantExpiries = new HashMap<>(source.grantExpiries);
+        cleanedUpIncarnations = new HashSet<>(source.cleanedUpIncarnations);
+        pendingWork = new ArrayList<>(source.pendingWork);
+        peerMonitors = new HashMap<>(source.peerMonitors);
+        savedIncarnation = source.savedIncarnation;
+        savedCleanedUp = source.savedCleanedUp;
+        savedBootCount = source.savedBootCount;
+        savedLeaseTicks = source.savedLeaseTicks;
+        epochFloors = new HashMap<>(source.epochFloors);
     }
 
     ServerModel copy() {
@@ -147,7 +147,7 @@ final class ServerModel {
         replicas.clear();
         incarnationState = new IncarnationState.Reattaching(Incarnation.NONE, false, false);
         // The next node process must not receive replies to this process's lease requests.
-        world.network.removeIf(envelope ->
+        world.messagesInFlight.removeIf(envelope ->
                 envelope.message() instanceof Message.LeaseReply reply && reply.server() == index);
         leasedIncarnation = Incarnation.NONE;
         leaseExpiry = 0;
@@ -159,7 +159,7 @@ final class ServerModel {
     /** Configures the lease duration, and returns whether it changed. */
     boolean configureLease(boolean useLongerLease) {
         int previousTicks = configuredLeaseTicks;
-        configuredLeaseTicks = useLongerLease ? config.longerLeaseTicks() : config.leaseTicks();
+        configuredLeaseTicks = useLongerLease ? config.extendedLeaseTicks() : config.leaseTicks();
         return configuredLeaseTicks != previousTicks;
     }
 
@@ -191,11 +191,11 @@ final class ServerModel {
     // Lease renewal
 
     /** Returns the tick until which the replica may run, or the current tick if it has no lease. */
-    int leaseExpiryFor(World world, RunRight runRight) {
+    int leaseExpiryFor(World world, ReplicaId replicaId) {
         int clock = clock(world);
-        return cleanedUpIncarnations.contains(runRight.incarnation())
+        return cleanedUpIncarnations.contains(replicaId.incarnation())
                 ? clock
-                : grantExpiries.getOrDefault(runRight.incarnation(), clock);
+                : grantExpiries.getOrDefault(replicaId.incarnation(), clock);
     }
 
     void onLeaseReply(World world, Message.LeaseReply reply) {
@@ -214,7 +214,7 @@ final class ServerModel {
         leaseExpiry = Math.max(leaseExpiry, expiry);
         if (!cleanedUpIncarnations.contains(leasedIncarnation)) {
             grantExpiries.merge(leasedIncarnation, expiry, Math::max);
-            hypervisor.extendDeadlines(world, leasedIncarnation, expiry);
+            hypervisor.extendDeadlinesOfIncarnation(world, leasedIncarnation, expiry);
         }
     }
 
@@ -225,7 +225,7 @@ final class ServerModel {
     // Incarnation
 
     void onAdmitted(World world, ServerState.Server admitted) {
-        if (admitted.admits("boot-" + bootCount, leaseTerms())) {
+        if (admitted.matchesJoin("boot-" + bootCount, leaseTerms())) {
             onIncarnationInput(world, new IncarnationInput.Admitted(admitted.incarnation()));
         }
     }
@@ -305,7 +305,7 @@ final class ServerModel {
     // Replicas
 
     void onReplicaInput(World world, ReplicaInput input) {
-        var vm = input.runRight().vm();
+        var vm = input.replicaId().vm();
         var state =
                 replicas.getOrDefault(
                         vm, ReplicaState.of(vm, epochFloors.getOrDefault(vm, Epoch.NONE)));
@@ -333,16 +333,16 @@ final class ServerModel {
                         && input instanceof ReplicaInput.CommandReceived(VmAction.StartReplica _);
         return new ReplicaContext(
                 hasValidLease(world) || skipsLeaseCheck,
-                hypervisor.isRunning(input.runRight()),
+                hypervisor.isRunning(input.replicaId()),
                 Optional.empty());
     }
 
     /** Returns whether the replica is not running or already has a known problem. */
-    boolean hasProblem(RunRight runRight) {
-        var state = replicas.get(runRight.vm());
+    boolean hasProblem(ReplicaId replicaId) {
+        var state = replicas.get(replicaId.vm());
         return state == null
                 || !(state.phase() instanceof ReplicaState.Running running)
-                || !running.runRight().equals(runRight)
+                || !running.replicaId().equals(replicaId)
                 || running.problem().isPresent();
     }
 
@@ -363,21 +363,21 @@ final class ServerModel {
         var peerServer = world.servers[config.serverIndex(pair.peer().server())];
         boolean heartbeatReceived =
                 heartbeatFault != 1
-                        && world.areConnected(index, peerServer.index)
+                        && world.areServersConnected(index, peerServer.index)
                         && world.isRunning(peerServer.nodeIndex())
-                        && peerServer.peerMonitors.get(vm) instanceof PeerMonitor other
-                        && other.sendsHeartbeatsTo(pair);
+                        && peerServer.peerMonitors.get(vm) instanceof PeerMonitor remoteMonitor
+                        && remoteMonitor.sendsHeartbeatsTo(pair);
         var check = monitor.check(clock(world), heartbeatReceived);
         peerMonitors.put(vm, check.next());
-        monitor.pendingVouch().ifPresent(requestedAt -> extendByVouch(vm, requestedAt));
+        monitor.extensionRequestedAt().ifPresent(requestedAt -> onVouchedByPeer(vm, requestedAt));
         if (heartbeatReceived
                 && !check.next().hasReportedSilence()
                 && peerServer.canVouch(pair.peer(), pair.local())) {
             if (heartbeatFault == 2) {
-                peerMonitors.put(vm, check.next().with(Optional.of(clock(world))));
+                peerMonitors.put(vm, check.next().withExtensionRequestedAt(Optional.of(clock(world))));
             } else {
-                peerMonitors.put(vm, check.next().with(Optional.empty()));
-                extendByVouch(vm, clock(world));
+                peerMonitors.put(vm, check.next().withExtensionRequestedAt(Optional.empty()));
+                onVouchedByPeer(vm, clock(world));
             }
         }
         if (check.becameSilent()) {
@@ -387,73 +387,73 @@ final class ServerModel {
     }
 
     /** Returns whether this server considers its replica healthy and in lockstep with the peer. */
-    private boolean canVouch(RunRight runRight, RunRight peer) {
-        var qemu = hypervisor.find(runRight);
-        var monitor = peerMonitors.get(runRight.vm());
+    private boolean canVouch(ReplicaId replicaId, ReplicaId peer) {
+        var qemu = hypervisor.find(replicaId);
+        var monitor = peerMonitors.get(replicaId.vm());
         return qemu != null
                 && qemu.lockstepCommitted()
                 && qemu.role().isLockstepConfirmed()
                 && qemu.role().peer().filter(peer::equals).isPresent()
                 && !qemu.paused()
-                && !cleanedUpIncarnations.contains(runRight.incarnation())
+                && !cleanedUpIncarnations.contains(replicaId.incarnation())
                 && monitor != null
-                && monitor.pair().local().equals(runRight)
+                && monitor.pair().local().equals(replicaId)
                 && !monitor.hasReportedSilence()
-                && !hasProblem(runRight);
+                && !hasProblem(replicaId);
     }
 
     /** Extends the watchdog deadline to {@code requestedAt} plus the lease duration. */
-    private void extendByVouch(VmName vm, int requestedAt) {
+    private void onVouchedByPeer(VmName vm, int requestedAt) {
         var pair = java.util.Objects.requireNonNull(peerMonitors.get(vm)).pair();
         var qemu = hypervisor.find(pair.local());
         if (qemu != null && canVouch(pair.local(), pair.peer())) {
             hypervisor.update(
                     config.isEnabled(Rule.RESUME_REQUIRES_LEASE)
-                            ? qemu.extendedByVouch(requestedAt + leaseTicks)
-                            : qemu.extendedByGrant(requestedAt + leaseTicks));
+                            ? qemu.extendedByPeer(requestedAt + leaseTicks)
+                            : qemu.extendedByLeaseGrant(requestedAt + leaseTicks));
         }
     }
 
     private void execute(World world, VmName vm, ReplicaState state, ReplicaCommand command) {
         switch (command) {
-            case ReplicaCommand.PersistEpochFloor(var floor) -> epochFloors.put(vm, floor);
-            case ReplicaCommand.Launch(var runRight, _, var history) ->
-                    pendingWork.add(new PendingWork.Launch(runRight, history));
-            case ReplicaCommand.Terminate(var runRight, _) -> {
+            case ReplicaCommand.PersistEpochFloor(var epochFloor) -> epochFloors.put(vm, epochFloor);
+            case ReplicaCommand.Launch(var replicaId, _, var history) ->
+                    pendingWork.add(new PendingWork.Launch(replicaId, history));
+            case ReplicaCommand.Terminate(var replicaId, _) -> {
                 boolean isCleanup = state.phase() instanceof ReplicaState.CleaningUp;
                 if (isCleanup && !config.isEnabled(Rule.TERMINATE_FAILED_STARTS)) {
                     pendingWork.add(
-                            new PendingWork.Notify(new ReplicaInput.StopCompleted(runRight)));
+                            new PendingWork.Notify(new ReplicaInput.StopCompleted(replicaId)));
                 } else {
-                    pendingWork.add(new PendingWork.Terminate(runRight, isCleanup));
+                    pendingWork.add(new PendingWork.Terminate(replicaId, isCleanup));
                 }
             }
-            case ReplicaCommand.Prepare(var runRight, var primary, var purpose, _, _) ->
-                    pendingWork.add(new PendingWork.PrepareSecondary(runRight, primary, purpose));
-            case ReplicaCommand.AwaitSync(var runRight, var primary) -> {
-                if (!pendingWork.contains(new PendingWork.AwaitSync(runRight, primary))) {
-                    pendingWork.add(new PendingWork.AwaitSync(runRight, primary));
+            case ReplicaCommand.Prepare(var replicaId, var primary, var purpose, _, _) ->
+                    pendingWork.add(new PendingWork.PrepareSecondary(replicaId, primary, purpose));
+            case ReplicaCommand.AwaitSync(var replicaId, var primary) -> {
+                if (!pendingWork.contains(new PendingWork.AwaitSync(replicaId, primary))) {
+                    pendingWork.add(new PendingWork.AwaitSync(replicaId, primary));
                 }
             }
-            case ReplicaCommand.Sync(var runRight, var secondary, var endpoint) ->
+            case ReplicaCommand.Sync(var replicaId, var secondary, var endpoint) ->
                     pendingWork.add(
-                            new PendingWork.Sync(runRight, secondary, endpoint.purpose(), false));
-            case ReplicaCommand.GoSolo(var runRight, var loser) ->
-                    pendingWork.add(new PendingWork.GoSolo(runRight, loser));
-            case ReplicaCommand.Borrow(var runRight, var mirror) ->
-                    pendingWork.add(new PendingWork.BorrowDisks(runRight, mirror));
+                            new PendingWork.Sync(replicaId, secondary, endpoint.purpose(), false));
+            case ReplicaCommand.GoSolo(var replicaId, var loser) ->
+                    pendingWork.add(new PendingWork.GoSolo(replicaId, loser));
+            case ReplicaCommand.BorrowDisks(var replicaId, var mirror) ->
+                    pendingWork.add(new PendingWork.BorrowDisks(replicaId, mirror));
             // The explorer models neither ISOs nor the contents of checkpoints.
             case ReplicaCommand.InsertIsos _ -> {}
             case ReplicaCommand.CheckJob(var job) ->
                     send(world, vm, new VmInput.DiskJobFinished(job));
             case ReplicaCommand.CancelCopy
                             _ -> {} // Not modeled: a canceled copy is just another failed start.
-            case ReplicaCommand.GrowDisks(var runRight, var disks) ->
-                    send(world, vm, new VmInput.DisksGrown(runRight, disks));
-            case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->
-                    send(world, vm, new VmInput.HandOver(runRight, secondary, userRequested));
-            case ReplicaCommand.RecordLockstep(var runRight, var peer) -> {
-                var qemu = hypervisor.find(runRight);
+            case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
+                    send(world, vm, new VmInput.DisksGrown(replicaId, disks));
+            case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
+                    send(world, vm, new VmInput.HandOver(replicaId, secondary, userRequested));
+            case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
+                var qemu = hypervisor.find(replicaId);
                 if (qemu != null
                         && qemu.role().isLockstepConfirmed()
                         && qemu.role().peer().filter(peer::equals).isPresent()) {
@@ -468,12 +468,12 @@ final class ServerModel {
         world.send(nodeIndex(), new Message.ToVm(config.vmIndex(vm), input));
     }
 
-    void onReplicaExited(World world, RunRight runRight, VmInput.Cause cause) {
+    void onReplicaExited(World world, ReplicaId replicaId, VmInput.Cause cause) {
         if (world.jvmStates[nodeIndex()] == World.JvmState.DOWN) {
-            hypervisor.unreportedExits.add(runRight);
+            hypervisor.unreportedExits.add(replicaId);
         } else {
             pendingWork.add(
-                    new PendingWork.Notify(new ReplicaInput.Exited(runRight, cause, "it ended")));
+                    new PendingWork.Notify(new ReplicaInput.Exited(replicaId, cause, "it ended")));
         }
     }
 

@@ -55,7 +55,7 @@ final class Stepper {
     /** Ensures that a VM that is recreated under the same name gets new disks. */
     private void deleteDisksOfAbsentVms() {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
-            if (world.journal.vm(vm) instanceof VmState.Absent) {
+            if (world.journal.vmState(vm) instanceof VmState.Absent) {
                 world.diskCopies.delete(vm);
             }
         }
@@ -69,8 +69,8 @@ final class Stepper {
             case DROP_MESSAGE -> dropMessage(step.a());
             case FIRE_TIMER -> fireTimer(world.entityId(step.a()), step.b(), step.c());
             case RETRY -> retry(world.entityId(step.a()), step.b());
-            case RECOVER -> recover(world.entityId(step.a()), step.b());
-            case STOP -> stop(world.entityId(step.a()), step.b());
+            case RECOVER -> recoverEntity(world.entityId(step.a()), step.b());
+            case STOP -> stopEntity(world.entityId(step.a()), step.b());
             case REFRESH_VIEW -> refreshView();
             case REQUEST_JOIN,
                     LEAVE,
@@ -88,7 +88,7 @@ final class Stepper {
                     applyServerStep(step);
             case SET_LEASE_DURATION -> world.servers[step.a()].configureLease(step.b() == 1);
             case DISARM, ARM -> world.setDisarmed(step.verb() == Step.Verb.DISARM);
-            case REQUEST -> request(step.a(), VmRequestKind.values()[step.b()], step.c());
+            case REQUEST -> sendVmRequest(step.a(), VmRequestKind.values()[step.b()], step.c());
             case CRASH,
                     START,
                     FREEZE,
@@ -131,7 +131,7 @@ final class Stepper {
         world.now++;
         for (int i = 0; i < world.clocks.length; i++) {
             world.clocks[i]++;
-            world.ticksSinceDrift[i]++;
+            world.ticksSinceClockDrift[i]++;
         }
         for (var server : world.servers) {
             server.hypervisor.fireWatchdogs(world);
@@ -154,20 +154,20 @@ final class Stepper {
         }
     }
 
-    private boolean deliver(int id, AppendOutcome outcome, int instance, boolean keepDuplicate) {
-        var envelope = world.message(id);
+    private boolean deliver(int id, AppendOutcome outcome, int instanceIndex, boolean keepDuplicate) {
+        var envelope = world.findEnvelope(id);
         if (envelope == null || !world.isDeliverable(envelope)) {
             return false;
         }
         var message = envelope.message();
         var entity =
                 switch (message) {
-                    case Message.ToVm to -> world.instance(new EntityId(true, to.vm()), instance);
+                    case Message.ToVm to -> world.entityInstance(new EntityId(true, to.vm()), instanceIndex);
                     case Message.ToServer to ->
-                            world.instance(new EntityId(false, to.server()), instance);
+                            world.entityInstance(new EntityId(false, to.server()), instanceIndex);
                     case Message.ToNode _,
                             Message.CommandToNode _,
-                            Message.Welcome _,
+                            Message.Admission _,
                             Message.LeaseReply _,
                             Message.LateAppend _ ->
                             null;
@@ -178,7 +178,7 @@ final class Stepper {
             return false;
         }
         if (!keepDuplicate) {
-            world.network.remove(envelope);
+            world.messagesInFlight.remove(envelope);
         }
         switch (message) {
             case Message.ToVm(_, var input) ->
@@ -189,12 +189,12 @@ final class Stepper {
                     world.servers[server].onIncarnationInput(world, input);
             case Message.CommandToNode(var server, var command) ->
                     world.servers[server].onCommand(world, command);
-            case Message.Welcome(var server, var admitted) ->
+            case Message.Admission(var server, var admitted) ->
                     world.servers[server].onAdmitted(world, admitted);
             case Message.LeaseReply reply ->
                     world.servers[reply.server()].onLeaseReply(world, reply);
-            case Message.LateAppend(var entityId, var expectedSeq, var events) -> {
-                var rejection = world.journal.append(entityId, expectedSeq, events);
+            case Message.LateAppend(var entityId, var expectedSequenceNr, var events) -> {
+                var rejection = world.journal.append(entityId, expectedSequenceNr, events);
                 world.trace(() ->
                         world.name(entityId)
                                 + ": a late append is "
@@ -205,14 +205,14 @@ final class Stepper {
     }
 
     private boolean dropMessage(int id) {
-        var envelope = world.message(id);
-        return envelope != null && world.network.remove(envelope);
+        var envelope = world.findEnvelope(id);
+        return envelope != null && world.messagesInFlight.remove(envelope);
     }
 
     // Entities
 
-    private boolean fireTimer(EntityId entityId, int instance, int index) {
-        var entity = world.instance(entityId, instance);
+    private boolean fireTimer(EntityId entityId, int instanceIndex, int index) {
+        var entity = world.entityInstance(entityId, instanceIndex);
         if (entity == null || !world.isRunning(entity.node) || entity.timers.size() <= index) {
             return false;
         }
@@ -225,17 +225,17 @@ final class Stepper {
         return true;
     }
 
-    private boolean retry(EntityId entityId, int instance) {
-        var entity = world.instance(entityId, instance);
+    private boolean retry(EntityId entityId, int instanceIndex) {
+        var entity = world.entityInstance(entityId, instanceIndex);
         if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
-        entityRuntime.retry(entity);
+        entityRuntime.retryPendingWork(entity);
         return true;
     }
 
-    private boolean recover(EntityId entityId, int node) {
-        if (world.instanceCount(entityId) >= 2 || !world.reachesQuorum(node)) {
+    private boolean recoverEntity(EntityId entityId, int node) {
+        if (world.entityInstanceCount(entityId) >= 2 || !world.reachesQuorum(node)) {
             return false;
         }
         for (var entity : world.entities) {
@@ -247,8 +247,8 @@ final class Stepper {
         return true;
     }
 
-    private boolean stop(EntityId entityId, int instance) {
-        var entity = world.instance(entityId, instance);
+    private boolean stopEntity(EntityId entityId, int instanceIndex) {
+        var entity = world.entityInstance(entityId, instanceIndex);
         return entity != null && world.entities.remove(entity);
     }
 
@@ -260,8 +260,8 @@ final class Stepper {
                 || !Arrays.equals(previousSequenceNrs, world.viewSequenceNrs);
     }
 
-    private boolean request(int vm, VmRequestKind kind, int instance) {
-        var entity = world.instance(new EntityId(true, vm), instance);
+    private boolean sendVmRequest(int vm, VmRequestKind kind, int instanceIndex) {
+        var entity = world.entityInstance(new EntityId(true, vm), instanceIndex);
         if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
@@ -293,9 +293,9 @@ final class Stepper {
                 world.cachedIncarnations = world.journal.currentIncarnations();
                 yield !world.config.isEnabled(Rule.GRANT_FROM_CURRENT_STATE);
             }
-            case COMPLETE_OPERATION -> completeWork(world.servers[step.a()], step.b(), step.c());
+            case COMPLETE_OPERATION -> completeOperation(world.servers[step.a()], step.b(), step.c());
             case REPORT_UNREACHABLE -> reportUnreachable(step);
-            case REPORT_REACHABLE -> reportResponse(step);
+            case REPORT_REACHABLE -> reportReachable(step);
             case COMPLETE_FENCE_CALL -> completeFenceAgentCall(step.a(), step.b());
             case END_QUARANTINE -> deliverToServerEntity(step.a(), new ServerInput.EndQuarantine());
             case CONFIRM_OFF -> confirmPowerOff(world.servers[step.a()]);
@@ -320,7 +320,7 @@ final class Stepper {
     }
 
     private boolean reportUnreachable(Step step) {
-        var entity = world.instance(new EntityId(false, step.a()), step.b());
+        var entity = world.entityInstance(new EntityId(false, step.a()), step.b());
         if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
@@ -328,8 +328,8 @@ final class Stepper {
         return true;
     }
 
-    private boolean reportResponse(Step step) {
-        var entity = world.instance(new EntityId(false, step.a()), step.b());
+    private boolean reportReachable(Step step) {
+        var entity = world.entityInstance(new EntityId(false, step.a()), step.b());
         return entity != null
                 && world.isRunning(entity.node)
                 && world.isRunning(step.a() + 1)
@@ -354,7 +354,7 @@ final class Stepper {
     }
 
     private boolean deliverToServerEntity(int server, ServerInput input) {
-        var entity = world.instance(new EntityId(false, server), 0);
+        var entity = world.entityInstance(new EntityId(false, server), 0);
         if (entity == null || !world.isRunning(entity.node)) {
             return false;
         }
@@ -383,7 +383,7 @@ final class Stepper {
         return true;
     }
 
-    private boolean completeWork(ServerModel server, int index, int outcome) {
+    private boolean completeOperation(ServerModel server, int index, int outcome) {
         if (!world.isRunning(server.nodeIndex()) || server.pendingWork.size() <= index) {
             return false;
         }
@@ -444,7 +444,7 @@ final class Stepper {
                     && pairModel.checkReplication(qemu, step.c() == 1);
         }
         var before = world.diskCopies.stateKey();
-        pairModel.write(qemu);
+        pairModel.simulateGuestWrite(qemu);
         if (step.c() == 1) {
             pairModel.acknowledgeWrites(qemu);
         }

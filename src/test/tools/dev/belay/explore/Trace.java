@@ -49,7 +49,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         text.append(" level=").append(config.level());
         text.append(" mirrored=").append(config.mirrored());
         text.append(" maintenance=").append(config.allowsMaintenance());
-        text.append(" operator=").append(config.hasOperator());
+        text.append(" operator=").append(config.allowsOperatorChanges());
         text.append(" wall-jumps=").append(wallClockJumps);
         text.append(" at-rest=").append(checksLiveness);
         config.disabledRules().stream().sorted().forEach(rule -> text.append(" off=").append(rule));
@@ -147,7 +147,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     private static String describe(World world, Step step) {
         return switch (step.verb()) {
             case DELIVER, DROP_MESSAGE, DUPLICATE_MESSAGE -> {
-                var envelope = world.message(step.a());
+                var envelope = world.findEnvelope(step.a());
                 yield envelope == null ? "" : "   # " + describe(world, envelope.message());
             }
             case FIRE_TIMER, RETRY, STOP, RECOVER -> "   # " + world.name(world.entityId(step.a()));
@@ -177,7 +177,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                     CHECK_HEARTBEAT,
                     CHECK_REPLICATION,
                     WRITE ->
-                    "   # " + world.nodeName(step.a() + 1) + describeWork(world, step);
+                    "   # " + world.nodeName(step.a() + 1) + describeCompletedOperation(world, step);
             case CRASH, START, FREEZE, THAW, DISCONNECT, RECONNECT, DRIFT_CLOCK, PARTITION ->
                     "   # " + world.nodeName(step.a());
             case REPORT_MEMORY_HEALTH ->
@@ -205,7 +205,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         };
     }
 
-    private static String describeWork(World world, Step step) {
+    private static String describeCompletedOperation(World world, Step step) {
         var pendingWork = world.servers[step.a()].pendingWork;
         return step.verb() == Step.Verb.COMPLETE_OPERATION && step.b() < pendingWork.size()
                 ? ": " + pendingWork.get(step.b())
@@ -228,7 +228,7 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
                             .formatted(
                                     world.config.servers().get(server),
                                     command.getClass().getSimpleName());
-            case Message.Welcome(var server, var admitted) ->
+            case Message.Admission(var server, var admitted) ->
                     "to %s: Admitted %s"
                             .formatted(world.config.servers().get(server), admitted.incarnation());
             case Message.LeaseReply reply ->

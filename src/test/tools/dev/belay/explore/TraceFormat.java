@@ -8,9 +8,9 @@ import dev.belay.decision.server.IncarnationInput;
 import dev.belay.decision.server.IncarnationState;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.Optional;
 
 /** Formats inputs and states concisely for traces and scenario logs. */
@@ -24,31 +24,31 @@ final class TraceFormat {
             case IncarnationInput.CleanUp(var upTo, _) -> name + " " + upTo;
             case IncarnationInput.LeaseRefused(var incarnation) -> name + " " + incarnation;
             case ReplicaInput.CommandReceived(var command) ->
-                    commandName(command) + " " + command.runRight().epoch();
-            case ReplicaInput input -> name + " " + input.runRight().epoch();
-            case VmInput.ReplicaGone(var runRight, var cause, _) ->
-                    name + " " + runRight.epoch() + " " + cause;
-            case VmInput.ReplicaStarted(var runRight, _, _) -> name + " " + runRight.epoch();
-            case VmInput.ReplicaStartFailed(var runRight, var reason, _, _) ->
-                    name + " " + runRight.epoch() + " (" + reason + ")";
-            case VmInput.ReplicaSeen(var runRight) -> name + " " + runRight;
-            case VmInput.GuestPanicked(var runRight) -> name + " " + runRight.epoch();
-            case VmInput.DiskFailed(var runRight, var disk, _) ->
-                    name + " " + runRight.epoch() + " " + disk;
-            case VmInput.SecondaryReady(var runRight, _) -> name + " " + runRight.epoch();
+                    commandName(command) + " " + command.replicaId().epoch();
+            case ReplicaInput input -> name + " " + input.replicaId().epoch();
+            case VmInput.ReplicaGone(var replicaId, var cause, _) ->
+                    name + " " + replicaId.epoch() + " " + cause;
+            case VmInput.ReplicaStarted(var replicaId, _, _) -> name + " " + replicaId.epoch();
+            case VmInput.ReplicaStartFailed(var replicaId, var reason, _, _) ->
+                    name + " " + replicaId.epoch() + " (" + reason + ")";
+            case VmInput.ReplicaSeen(var replicaId) -> name + " " + replicaId;
+            case VmInput.GuestPanicked(var replicaId) -> name + " " + replicaId.epoch();
+            case VmInput.DiskFailed(var replicaId, var disk, _) ->
+                    name + " " + replicaId.epoch() + " " + disk;
+            case VmInput.SecondaryReady(var replicaId, _) -> name + " " + replicaId.epoch();
             case VmInput.SyncCompleted(_, var secondary, _) -> name + " " + secondary.epoch();
             case VmInput.SyncConfirmed(_, var secondary) -> name + " " + secondary.epoch();
             case VmInput.SyncFailed(_, var secondary, var reason) ->
                     name + " " + secondary.epoch() + " (" + reason + ")";
-            case VmInput.PeerLost(var runRight, var peer, _) ->
-                    name + " " + runRight.epoch() + " of " + peer.epoch();
-            case VmInput.ReplicaHung(var runRight, _) -> name + " " + runRight.epoch();
+            case VmInput.PeerLost(var replicaId, var peer, _) ->
+                    name + " " + replicaId.epoch() + " of " + peer.epoch();
+            case VmInput.ReplicaHung(var replicaId, _) -> name + " " + replicaId.epoch();
             case VmInput.SoloDone(var winner, var loser, _) ->
                     name + " " + winner.epoch() + " without " + loser.epoch();
             case VmInput.Reserved(var server, _, var epoch) -> name + " " + epoch + " on " + server;
             case VmInput.ReservationRefused(var server, var epoch, var reason) ->
                     name + " " + epoch + " by " + server + " (" + reason + ")";
-            case VmInput.PeerVouchExpired(var peer) -> name + " " + peer.epoch();
+            case VmInput.DeadlineExtensionExpired(var peer) -> name + " " + peer.epoch();
             case VmInput.ServerLost(var server, var incarnation, _) ->
                     name + " " + server + incarnation;
             case VmInput.FenceProved(var server, var incarnation, var proof) ->
@@ -56,7 +56,7 @@ final class TraceFormat {
             case ServerInput.Join(_, _, var heldIncarnation, var cleanedUp, _, _) ->
                     name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
             case ServerInput.Lost lost ->
-                    name + " " + lost.vanishedServers() + " of " + lost.totalServers();
+                    name + " " + lost.unreachableServerCount() + " of " + lost.totalServerCount();
             case ServerInput.FenceAgentFinished(_, var poweredOff, _) ->
                     name + (poweredOff ? " off" : " failed");
             default -> name;
@@ -71,18 +71,18 @@ final class TraceFormat {
         };
     }
 
-    static String transition(Object before, Object after) {
-        return state(before) + " -> " + state(after);
+    static String describeTransition(Object before, Object after) {
+        return describeState(before) + " -> " + describeState(after);
     }
 
-    static String state(Object state) {
+    static String describeState(Object state) {
         var name = state.getClass().getSimpleName();
         return switch (state) {
             case VmState vm ->
                     name
-                            + placement(RunRights.current(vm))
-                            + placement(RunRights.secondary(vm))
-                            + candidate(vm);
+                            + describePlacement(ReplicaIds.current(vm))
+                            + describePlacement(ReplicaIds.secondary(vm))
+                            + describeCandidate(vm);
             case ServerState.Live live -> name + " " + live.server().incarnation();
             case ServerState.Suspect suspect -> name + " " + suspect.server().incarnation();
             case ServerState.Fencing fencing -> name + " " + fencing.server().incarnation();
@@ -92,32 +92,32 @@ final class TraceFormat {
                     name + " " + heldIncarnation + (cleanedUp ? " clean" : "");
             case IncarnationState incarnationState ->
                     name + " " + incarnationState.lastIncarnation();
-            case ReplicaState.Starting(var runRight, _) ->
-                    name + " " + runRight.vm() + " " + runRight.epoch();
-            case ReplicaState.Running(var runRight, _, var problem, var role) ->
+            case ReplicaState.Starting(var replicaId, _) ->
+                    name + " " + replicaId.vm() + " " + replicaId.epoch();
+            case ReplicaState.Running(var replicaId, _, var problem, var role) ->
                     name
                             + " "
-                            + runRight.vm()
+                            + replicaId.vm()
                             + " "
-                            + runRight.epoch()
-                            + role(role)
+                            + replicaId.epoch()
+                            + describeRole(role)
                             + (problem.isPresent() ? " in trouble" : "");
-            case ReplicaState.Stopping(var runRight, _, _) ->
-                    name + " " + runRight.vm() + " " + runRight.epoch();
-            case ReplicaState.CleaningUp(var runRight, _, _) ->
-                    name + " " + runRight.vm() + " " + runRight.epoch();
-            case ReplicaState.Terminated(var runRight, _) ->
-                    name + " " + runRight.vm() + " " + runRight.epoch();
+            case ReplicaState.Stopping(var replicaId, _, _) ->
+                    name + " " + replicaId.vm() + " " + replicaId.epoch();
+            case ReplicaState.CleaningUp(var replicaId, _, _) ->
+                    name + " " + replicaId.vm() + " " + replicaId.epoch();
+            case ReplicaState.Terminated(var replicaId, _) ->
+                    name + " " + replicaId.vm() + " " + replicaId.epoch();
             default -> name;
         };
     }
 
-    private static String placement(Optional<RunRight> runRight) {
-        return runRight.map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation())
+    private static String describePlacement(Optional<ReplicaId> replicaId) {
+        return replicaId.map(r -> " " + r.epoch() + " on " + r.server() + r.incarnation())
                 .orElse("");
     }
 
-    private static String candidate(VmState state) {
+    private static String describeCandidate(VmState state) {
         return switch (state) {
             case VmState.Placing placing -> " on " + placing.candidate();
             case VmState.Pairing pairing -> " with " + pairing.candidate();
@@ -125,14 +125,14 @@ final class TraceFormat {
         };
     }
 
-    private static String role(ReplicaState.PairRole role) {
+    private static String describeRole(ReplicaState.PairRole role) {
         return switch (role) {
             case ReplicaState.Alone _ -> "";
             case ReplicaState.Syncing(var secondary, _) -> " raises " + secondary.epoch();
             case ReplicaState.Primary(var secondary) -> " leads " + secondary.epoch();
             case ReplicaState.Secondary(var primary, _) -> " follows " + primary.epoch();
-            case ReplicaState.Borrowing(var lender, _, _) -> " borrows from " + lender.epoch();
-            case ReplicaState.MigratingToLender(var lender, _) -> " goes to " + lender.epoch();
+            case ReplicaState.BorrowingDisks(var diskLender, _, _) -> " borrows from " + diskLender.epoch();
+            case ReplicaState.MigratingToDiskLender(var diskLender, _) -> " goes to " + diskLender.epoch();
             case ReplicaState.GoingSolo(var loser, _, _) -> " leaves " + loser.epoch();
         };
     }

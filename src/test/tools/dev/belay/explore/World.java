@@ -81,9 +81,9 @@ final class World {
     /** Failed links between two servers. Other nodes can still reach both servers. */
     final Set<Link> cutLinks;
 
-    final int[] ticksSinceDrift;
+    final int[] ticksSinceClockDrift;
 
-    final List<Envelope> network;
+    final List<Envelope> messagesInFlight;
     final List<EntityInstance> entities;
     final List<FenceAgentCall> fenceAgentCalls;
 
@@ -137,8 +137,8 @@ final class World {
         inboundCut = new boolean[nodeCount];
         partitions = new int[nodeCount];
         Arrays.fill(partitions, MAIN_PARTITION);
-        ticksSinceDrift = new int[nodeCount];
-        network = new ArrayList<>();
+        ticksSinceClockDrift = new int[nodeCount];
+        messagesInFlight = new ArrayList<>();
         entities = new ArrayList<>();
         fenceAgentCalls = new ArrayList<>();
         unreachableSince = new int[servers.length];
@@ -163,8 +163,8 @@ final class World {
         outboundCut = other.outboundCut.clone();
         inboundCut = other.inboundCut.clone();
         partitions = other.partitions.clone();
-        ticksSinceDrift = other.ticksSinceDrift.clone();
-        network = new ArrayList<>(other.network);
+        ticksSinceClockDrift = other.ticksSinceClockDrift.clone();
+        messagesInFlight = new ArrayList<>(other.messagesInFlight);
         entities = new ArrayList<>(other.entities.size());
         other.entities.forEach(entity -> entities.add(entity.copy()));
         fenceAgentCalls = new ArrayList<>(other.fenceAgentCalls);
@@ -206,7 +206,7 @@ final class World {
     }
 
     /** Returns whether two servers can communicate in both directions. */
-    boolean areConnected(int server, int other) {
+    boolean areServersConnected(int server, int other) {
         return servers[server].poweredOn
                 && servers[other].poweredOn
                 && !isDisconnected(server + 1)
@@ -215,7 +215,7 @@ final class World {
                 && !cutLinks.contains(Link.of(server, other));
     }
 
-    private boolean areSeparated(int node, int other) {
+    private boolean areNodesSeparated(int node, int other) {
         return (partitions[node] & partitions[other]) == 0 || isLinkCut(node, other);
     }
 
@@ -274,19 +274,19 @@ final class World {
 
     /** Sends a message, unless the network is full or an equal message is in flight. */
     void send(int from, Message message) {
-        if (network.size() >= maxMessages) {
+        if (messagesInFlight.size() >= maxMessages) {
             return;
         }
-        for (var envelope : network) {
+        for (var envelope : messagesInFlight) {
             if (envelope.message().equals(message)) {
                 return;
             }
         }
-        network.add(new Envelope(nextMessageId++, from, message));
+        messagesInFlight.add(new Envelope(nextMessageId++, from, message));
     }
 
-    @Nullable Envelope message(int id) {
-        for (var envelope : network) {
+    @Nullable Envelope findEnvelope(int id) {
+        for (var envelope : messagesInFlight) {
             if (envelope.id() == id) {
                 return envelope;
             }
@@ -300,26 +300,26 @@ final class World {
         }
         return switch (envelope.message()) {
             case Message.ToVm(var vm, _) ->
-                    isReachable(instance(new EntityId(true, vm), 0), envelope.from());
+                    isEntityReachable(entityInstance(new EntityId(true, vm), 0), envelope.from());
             case Message.ToServer(var server, _) ->
-                    isReachable(instance(new EntityId(false, server), 0), envelope.from());
-            case Message.ToNode(var server, _) -> reachesNode(server + 1, envelope.from());
-            case Message.CommandToNode(var server, _) -> reachesNode(server + 1, envelope.from());
-            case Message.Welcome(var server, _) -> reachesNode(server + 1, envelope.from());
+                    isEntityReachable(entityInstance(new EntityId(false, server), 0), envelope.from());
+            case Message.ToNode(var server, _) -> isNodeReachable(server + 1, envelope.from());
+            case Message.CommandToNode(var server, _) -> isNodeReachable(server + 1, envelope.from());
+            case Message.Admission(var server, _) -> isNodeReachable(server + 1, envelope.from());
             case Message.LeaseReply reply ->
                     isRunning(reply.server() + 1) && !inboundCut[reply.server() + 1];
             case Message.LateAppend _ -> true;
         };
     }
 
-    private boolean reachesNode(int node, int from) {
-        return isRunning(node) && !areSeparated(from, node) && (!inboundCut[node] || from == node);
+    private boolean isNodeReachable(int node, int from) {
+        return isRunning(node) && !areNodesSeparated(from, node) && (!inboundCut[node] || from == node);
     }
 
-    private boolean isReachable(@Nullable EntityInstance entity, int from) {
+    private boolean isEntityReachable(@Nullable EntityInstance entity, int from) {
         return entity != null
                 && isRunning(entity.node)
-                && !areSeparated(from, entity.node)
+                && !areNodesSeparated(from, entity.node)
                 && (entity.node == from || (!inboundCut[entity.node] && !outboundCut[from]));
     }
 
@@ -346,7 +346,7 @@ final class World {
                 : "server " + config.servers().get(entityId.index());
     }
 
-    @Nullable EntityInstance instance(EntityId entityId, int instanceIndex) {
+    @Nullable EntityInstance entityInstance(EntityId entityId, int instanceIndex) {
         int count = 0;
         for (var entity : entities) {
             if (entity.entityId.equals(entityId) && count++ == instanceIndex) {
@@ -356,7 +356,7 @@ final class World {
         return null;
     }
 
-    int instanceCount(EntityId entityId) {
+    int entityInstanceCount(EntityId entityId) {
         int count = 0;
         for (var entity : entities) {
             if (entity.entityId.equals(entityId)) {
@@ -369,9 +369,9 @@ final class World {
     void refreshView() {
         var serverViews = new ArrayList<ClusterView.ServerView>();
         for (int i = 0; i < servers.length; i++) {
-            var state = journal.server(i);
+            var state = journal.serverState(i);
             if (!(state instanceof ServerState.Unknown)) {
-                var live = ServerState.live(state);
+                var live = ServerState.asLive(state);
                 serverViews.add(
                         new ClusterView.ServerView(
                                 config.servers().get(i),
@@ -393,7 +393,7 @@ final class World {
         }
         var claims = new ArrayList<ClusterView.MemoryClaim>();
         for (int i = 0; i < config.vms().size(); i++) {
-            VmPriority.memoryClaim(journal.vm(i), disarmPeriod).ifPresent(claims::add);
+            VmPriority.memoryClaim(journal.vmState(i), disarmPeriod).ifPresent(claims::add);
         }
         view = new ClusterView(serverViews, disarmPeriod, claims);
         viewSequenceNrs = new int[entityCount()];
@@ -414,13 +414,13 @@ final class World {
     }
 
     Optional<ServerState.Maintenance> maintenance(int server) {
-        return journal.server(server) instanceof ServerState.Registered registered
+        return journal.serverState(server) instanceof ServerState.Registered registered
                 ? registered.maintenance()
                 : Optional.empty();
     }
 
     Health memoryHealth(int server) {
-        return ServerState.live(journal.server(server)).stream()
+        return ServerState.asLive(journal.serverState(server)).stream()
                 .flatMap(live -> live.components().stream())
                 .map(Component::health)
                 .findFirst()
@@ -439,14 +439,14 @@ final class World {
     }
 
     /** Returns whether another server holds the lock on the VM's shared disk. */
-    boolean isLockedElsewhere(ServerModel server, VmName vm) {
+    boolean isDiskLockedElsewhere(ServerModel server, VmName vm) {
         if (!config.hasSharedDisks() || !config.isEnabled(Rule.DISK_LOCK)) {
             return false;
         }
         for (var other : servers) {
             if (other != server && other.poweredOn) {
                 for (var qemu : other.hypervisor.qemus) {
-                    if (qemu.runRight().vm().equals(vm) && qemu.role().usesDisks()) {
+                    if (qemu.replicaId().vm().equals(vm) && qemu.role().hasOpenedSharedDisks()) {
                         return true;
                     }
                 }
@@ -470,7 +470,7 @@ final class World {
                             + ": "
                             + TraceFormat.describe(input)
                             + ": "
-                            + TraceFormat.transition(before, after));
+                            + TraceFormat.describeTransition(before, after));
         }
     }
 }

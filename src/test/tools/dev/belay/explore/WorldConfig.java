@@ -26,7 +26,7 @@ import java.util.Set;
  * @param level the VMs' protection level; SYSTEM (lockstep) implies a mirrored disk
  * @param mirrored whether VMs without lockstep also have a mirrored disk
  * @param allowsMaintenance whether servers may enter maintenance or become unhealthy
- * @param hasOperator whether an operator may change the lease duration and disable automatic
+ * @param allowsOperatorChanges whether an operator may change the lease duration and disable automatic
  *     failover
  */
 @RecordBuilder
@@ -41,7 +41,7 @@ public record WorldConfig(
         ProtectionLevel level,
         boolean mirrored,
         boolean allowsMaintenance,
-        boolean hasOperator,
+        boolean allowsOperatorChanges,
         Set<Rule> disabledRules) {
     static final int VM_MEMORY_MIB = 1024;
     static final int SERVER_MEMORY_MIB = 8192;
@@ -102,8 +102,8 @@ public record WorldConfig(
         return WorldConfigBuilder.builder(this).allowsMaintenance(enabled).build();
     }
 
-    WorldConfig withOperator(boolean enabled) {
-        return WorldConfigBuilder.builder(this).hasOperator(enabled).build();
+    WorldConfig withOperatorChanges(boolean enabled) {
+        return WorldConfigBuilder.builder(this).allowsOperatorChanges(enabled).build();
     }
 
     /** Uses the coarsest possible ticks, so that a search of limited depth covers more time. */
@@ -115,7 +115,7 @@ public record WorldConfig(
                 .build();
     }
 
-    WorldConfig withHardware(boolean fenceAgents, boolean sharedDisks) {
+    WorldConfig withFenceAgentsAndSharedDisks(boolean fenceAgents, boolean sharedDisks) {
         return WorldConfigBuilder.builder(this)
                 .hasFenceAgents(fenceAgents)
                 .hasSharedDisks(sharedDisks)
@@ -130,7 +130,7 @@ public record WorldConfig(
      * Returns the maximum number of in-flight messages for an exhaustive search. Replicated VMs
      * send more messages, so they need a lower limit to keep the search small.
      */
-    int maxMessages() {
+    int maxMessagesInFlight() {
         return hasPairs() ? 4 : 6;
     }
 
@@ -144,20 +144,20 @@ public record WorldConfig(
     }
 
     /** Returns the lease duration that an operator may configure instead of the default. */
-    int longerLeaseTicks() {
+    int extendedLeaseTicks() {
         return 2 * leaseTicks;
     }
 
     private int longestLeaseTicks() {
-        return hasOperator ? longerLeaseTicks() : leaseTicks;
+        return allowsOperatorChanges ? extendedLeaseTicks() : leaseTicks;
     }
 
     /** Returns how many ticks to wait until every server's lease has certainly expired. */
     int leaseWaitTicks() {
-        return longestLeaseTicks() + effectiveMargin();
+        return longestLeaseTicks() + effectiveMarginTicks();
     }
 
-    private int effectiveMargin() {
+    private int effectiveMarginTicks() {
         return isEnabled(Rule.CLOCK_DRIFT_MARGIN) ? marginTicks : 0;
     }
 
@@ -166,14 +166,14 @@ public record WorldConfig(
         return new LeaseTerms(
                 Duration.ofSeconds(durationTicks),
                 Duration.ofSeconds(1),
-                Duration.ofSeconds(effectiveMargin()));
+                Duration.ofSeconds(effectiveMarginTicks()));
     }
 
     /**
      * Returns the minimum number of ticks between two one-tick drifts of the same clock. Faster
      * drift would exceed the margin.
      */
-    int minDriftInterval() {
+    int minDriftIntervalTicks() {
         return longestLeaseTicks() + marginTicks + 1;
     }
 

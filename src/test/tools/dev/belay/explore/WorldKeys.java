@@ -11,7 +11,7 @@ final class WorldKeys {
     private WorldKeys() {}
 
     /**
-     * Returns the key for everything except the {@link #messages} in flight. Times are relative and
+     * Returns the key for everything except the {@link #messageKeys} in flight. Times are relative and
      * diagnostic details are omitted, so that states with the same behavior get equal keys.
      */
     static List<Object> of(World world) {
@@ -26,7 +26,7 @@ final class WorldKeys {
             nodeStates.add(world.outboundCut[i]);
             nodeStates.add(world.inboundCut[i]);
             nodeStates.add(world.partitions[i]);
-            nodeStates.add(Math.min(world.ticksSinceDrift[i], world.config.minDriftInterval()));
+            nodeStates.add(Math.min(world.ticksSinceClockDrift[i], world.config.minDriftIntervalTicks()));
         }
         parts.add(nodeStates);
         if (world.config.hasPairs()) {
@@ -61,12 +61,12 @@ final class WorldKeys {
         return parts;
     }
 
-    static List<Object> messages(World world) {
-        var messages = new ArrayList<Object>(world.network.size());
-        for (var envelope : world.network) {
-            messages.add(List.of(envelope.from(), normalize(world, envelope.message())));
+    static List<Object> messageKeys(World world) {
+        var keys = new ArrayList<Object>(world.messagesInFlight.size());
+        for (var envelope : world.messagesInFlight) {
+            keys.add(List.of(envelope.from(), normalize(world, envelope.message())));
         }
-        return messages;
+        return keys;
     }
 
     private static Object normalize(World world, Message message) {
@@ -84,13 +84,13 @@ final class WorldKeys {
             case Message.LateAppend late ->
                     new Message.LateAppend(
                             late.entityId(),
-                            world.journal.sequenceNr(late.entityId()) - late.expectedSeq(),
+                            world.journal.sequenceNr(late.entityId()) - late.expectedSequenceNr(),
                             late.events());
             case Message.ToVm _,
                     Message.ToServer _,
                     Message.ToNode _,
                     Message.CommandToNode _,
-                    Message.Welcome _ ->
+                    Message.Admission _ ->
                     message;
         };
     }

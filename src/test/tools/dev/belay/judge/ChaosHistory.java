@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param requests the client requests, in the order sent
  * @param samples each VM's reported status, in chronological order
- * @param disks the final contents of each disk copy, keyed by line number; partly read copies are
+ * @param diskDumps the final contents of each disk copy, keyed by line number; partly read copies are
  *     omitted
  * @param initialLineCounts the number of lines on each VM's disk before the run
  * @param unprobedVms the VMs for which no ARP probes could be sent
@@ -36,14 +36,14 @@ record ChaosHistory(
         List<ClientRequest> requests,
         List<RecordedFault> faults,
         Map<String, List<VmStatusSample>> samples,
-        Map<VmDiskCopy, Map<Long, String>> disks,
+        Map<VmDiskCopy, Map<Long, String>> diskDumps,
         Map<String, List<ArpProbe>> arpProbes,
         Map<String, Long> initialLineCounts,
         Set<String> unprobedVms,
         List<Span> stalls,
         List<RecordedRevert> reverts,
-        long begin,
-        long end) {
+        long startedAt,
+        long endedAt) {
 
     /** An ARP request for a VM's address. Each active instance of the VM replies once. */
     record ArpProbe(long sentAt, List<Long> replyTimes) {}
@@ -65,25 +65,25 @@ record ChaosHistory(
      * Reads a history file. Ignores an unterminated last line, which occurs if the run was killed.
      */
     static ChaosHistory read(Path file) throws IOException {
-        var reader = new Reader();
+        var parser = new Parser();
         try (var in = Files.newBufferedReader(file)) {
             var line = new StringBuilder();
             for (int nextChar = in.read(); nextChar >= 0; nextChar = in.read()) {
                 if (nextChar != '\n') {
                     line.append((char) nextChar);
                 } else {
-                    reader.accept(HistoryLine.parse(line.toString()));
+                    parser.accept(HistoryLine.parse(line.toString()));
                     line.setLength(0);
                 }
             }
         }
-        return reader.build();
+        return parser.build();
     }
 
     static ChaosHistory of(Stream<HistoryLine> lines) {
-        var reader = new Reader();
-        lines.forEach(reader::accept);
-        return reader.build();
+        var parser = new Parser();
+        lines.forEach(parser::accept);
+        return parser.build();
     }
 
     /** Returns the VM's last reported status at or before the given time. */
@@ -114,7 +114,7 @@ record ChaosHistory(
                 .sum();
     }
 
-    boolean wasStalled(long from, long to) {
+    boolean wasTestHostStalled(long from, long to) {
         return stalls.stream().anyMatch(stall -> stall.overlaps(from, to));
     }
 
@@ -125,7 +125,7 @@ record ChaosHistory(
                 .toList();
     }
 
-    private static final class Reader {
+    private static final class Parser {
         private final Map<String, ClientRequest> requests = new LinkedHashMap<>();
         private final Map<String, RecordedFault> faults = new LinkedHashMap<>();
         private final Map<String, List<VmStatusSample>> samples = new LinkedHashMap<>();
@@ -139,78 +139,78 @@ record ChaosHistory(
         private long begin = Long.MAX_VALUE;
         private long end = Long.MIN_VALUE;
 
-        void accept(HistoryLine line) {
-            begin = Math.min(begin, line.at());
-            end = Math.max(end, line.at());
-            switch (line.event()) {
-                case "ask" -> requests.put(requestKey(line), parseRequest(line));
+        void accept(HistoryLine entry) {
+            begin = Math.min(begin, entry.at());
+            end = Math.max(end, entry.at());
+            switch (entry.event()) {
+                case "ask" -> requests.put(requestKey(entry), parseRequest(entry));
                 case "got" -> {
-                    var reply = new ClientRequest.Reply(line.at(), line.field("text"));
+                    var reply = new ClientRequest.Reply(entry.at(), entry.field("text"));
                     requests.compute(
-                            requestKey(line),
-                            (_, request) -> requireRequest(line, request).withReply(reply));
+                            requestKey(entry),
+                            (_, request) -> requireRequest(entry, request).withReply(reply));
                 }
                 case "lost" -> {
                     var loss =
                             new ClientRequest.ConnectionLoss(
-                                    line.at(), line.optionalField("text").orElse(""));
+                                    entry.at(), entry.optionalField("text").orElse(""));
                     requests.compute(
-                            requestKey(line),
-                            (_, request) -> requireRequest(line, request).withLoss(loss));
+                            requestKey(entry),
+                            (_, request) -> requireRequest(entry, request).withConnectionLoss(loss));
                 }
                 case "begin" ->
                         faults.put(
-                                line.field("id"),
+                                entry.field("id"),
                                 new RecordedFault(
-                                        line.field("kind"),
-                                        listField(line, "on"),
-                                        listField(line, "vm"),
-                                        line.optionalField("about")
-                                                .or(() -> line.optionalField("vm"))
+                                        entry.field("kind"),
+                                        listField(entry, "on"),
+                                        listField(entry, "vm"),
+                                        entry.optionalField("about")
+                                                .or(() -> entry.optionalField("vm"))
                                                 .orElse(""),
-                                        line.at(),
+                                        entry.at(),
                                         RecordedFault.NEVER,
                                         false));
                 case "off" ->
                         faults.computeIfPresent(
-                                line.field("id"), (_, fault) -> fault.withRepairTime(line.at()));
+                                entry.field("id"), (_, fault) -> fault.withRepairTime(entry.at()));
                 case "refused" ->
-                        faults.computeIfPresent(line.field("id"), (_, fault) -> fault.asRefused());
+                        faults.computeIfPresent(entry.field("id"), (_, fault) -> fault.asRefused());
                 case "claim" ->
-                        samples.computeIfAbsent(line.field("vm"), _ -> new ArrayList<>())
+                        samples.computeIfAbsent(entry.field("vm"), _ -> new ArrayList<>())
                                 .add(
                                         new VmStatusSample(
-                                                line.at(),
-                                                line.field("vm"),
-                                                line.field("level"),
-                                                line.field("protection"),
-                                                line.optionalField("on").orElse("")));
+                                                entry.at(),
+                                                entry.field("vm"),
+                                                entry.field("level"),
+                                                entry.field("protection"),
+                                                entry.optionalField("on").orElse("")));
                 case "line" ->
-                        disks.computeIfAbsent(diskCopyOf(line), _ -> new TreeMap<>())
-                                .put(line.longField("n"), line.field("text"));
-                case "file" -> disks.put(diskCopyOf(line), new TreeMap<>());
-                case "whole" -> fullyReadDisks.add(diskCopyOf(line));
-                case "had" -> initialLineCounts.put(line.field("vm"), line.longField("lines"));
+                        disks.computeIfAbsent(diskCopyOf(entry), _ -> new TreeMap<>())
+                                .put(entry.longField("n"), entry.field("text"));
+                case "file" -> disks.put(diskCopyOf(entry), new TreeMap<>());
+                case "whole" -> fullyReadDisks.add(diskCopyOf(entry));
+                case "had" -> initialLineCounts.put(entry.field("vm"), entry.longField("lines"));
                 case "revert" ->
                         reverts.computeIfAbsent(
-                                        line.field("id"),
-                                        _ -> new RecordedRevert(line.field("vm"), new HashMap<>()))
-                                .stages()
-                                .put(line.field("stage"), line.at());
-                case "blind" -> unprobedVms.add(line.field("vm"));
+                                        entry.field("id"),
+                                        _ -> new RecordedRevert(entry.field("vm"), new HashMap<>()))
+                                .stageTimes()
+                                .put(entry.field("stage"), entry.at());
+                case "blind" -> unprobedVms.add(entry.field("vm"));
                 case "who-has" ->
                         arpProbes
-                                .computeIfAbsent(line.field("vm"), _ -> new LinkedHashMap<>())
+                                .computeIfAbsent(entry.field("vm"), _ -> new LinkedHashMap<>())
                                 .put(
-                                        line.longField("id"),
-                                        new ArpProbe(line.at(), new ArrayList<>()));
+                                        entry.longField("id"),
+                                        new ArpProbe(entry.at(), new ArrayList<>()));
                 case "is-at" ->
-                        Optional.ofNullable(arpProbes.get(line.field("vm")))
-                                .map(probes -> probes.get(line.longField("id")))
-                                .ifPresent(probe -> probe.replyTimes().add(line.at()));
+                        Optional.ofNullable(arpProbes.get(entry.field("vm")))
+                                .map(probes -> probes.get(entry.longField("id")))
+                                .ifPresent(probe -> probe.replyTimes().add(entry.at()));
                 case "wait" ->
                         stalls.add(
-                                new Span(line.at() - line.longField("ms") * 1_000_000, line.at()));
+                                new Span(entry.at() - entry.longField("ms") * 1_000_000, entry.at()));
                 default -> {
                     // Other events are informational.
                 }
@@ -218,36 +218,36 @@ record ChaosHistory(
         }
 
         private static ClientRequest requireRequest(
-                HistoryLine line, @Nullable ClientRequest request) {
+                HistoryLine entry, @Nullable ClientRequest request) {
             if (request == null) {
                 throw new IllegalArgumentException(
-                        "No matching request before '" + line.format() + "'");
+                        "No matching request before '" + entry.format() + "'");
             }
             return request;
         }
 
-        private static String requestKey(HistoryLine line) {
-            return line.source() + " " + line.field("id");
+        private static String requestKey(HistoryLine entry) {
+            return entry.source() + " " + entry.field("id");
         }
 
-        private static VmDiskCopy diskCopyOf(HistoryLine line) {
-            return new VmDiskCopy(line.field("vm"), line.field("from"));
+        private static VmDiskCopy diskCopyOf(HistoryLine entry) {
+            return new VmDiskCopy(entry.field("vm"), entry.field("from"));
         }
 
-        private static List<String> listField(HistoryLine line, String field) {
-            return line.optionalField(field)
+        private static List<String> listField(HistoryLine entry, String field) {
+            return entry.optionalField(field)
                     .map(value -> Arrays.stream(value.split(",")).toList())
                     .orElse(List.of());
         }
 
-        private static ClientRequest parseRequest(HistoryLine line) {
+        private static ClientRequest parseRequest(HistoryLine entry) {
             return new ClientRequest(
-                    line.field("vm"),
-                    line.optionalField("from").orElse(ClientRequest.EXTERNAL_NETWORK),
-                    line.source() + " " + line.field("conn"),
-                    (int) line.longField("port"),
-                    line.field("text"),
-                    line.at(),
+                    entry.field("vm"),
+                    entry.optionalField("from").orElse(ClientRequest.EXTERNAL_NETWORK),
+                    entry.source() + " " + entry.field("conn"),
+                    (int) entry.longField("port"),
+                    entry.field("text"),
+                    entry.at(),
                     Optional.empty(),
                     Optional.empty());
         }

@@ -28,14 +28,14 @@ record ChaosReport(
             var level = levelOf(history, vm);
             var replyTimes = replyTimes(history, vm);
             for (var fault : history.faults()) {
-                if (fault.to() != RecordedFault.NEVER && !fault.vms().contains(vm)) {
+                if (fault.repairedAt() != RecordedFault.NEVER && !fault.directlyAffectedVms().contains(vm)) {
                     downtimes
                             .computeIfAbsent(level, _ -> new ArrayList<>())
                             .add(
                                     longestGapMillis(
                                             replyTimes,
-                                            fault.from(),
-                                            fault.to() + RECOVERY_WINDOW_NANOS));
+                                            fault.injectedAt(),
+                                            fault.repairedAt() + RECOVERY_WINDOW_NANOS));
                 }
             }
         }
@@ -43,7 +43,7 @@ record ChaosReport(
         return new ChaosReport(
                 CoverageMatrix.of(history),
                 downtimes,
-                Duration.ofNanos(Math.max(0, history.end() - history.begin())));
+                Duration.ofNanos(Math.max(0, history.endedAt() - history.startedAt())));
     }
 
     private static String levelOf(ChaosHistory history, String vm) {

@@ -7,19 +7,19 @@ import java.util.Optional;
  *
  * @param network {@link #EXTERNAL_NETWORK}, or a server's name if the client ran on that server's
  *     own network
- * @param connection a unique connection ID
+ * @param connectionId a unique connection ID
  * @param reply empty if no reply arrived
- * @param loss present if the connection broke during this request
+ * @param connectionLoss present if the connection broke during this request
  */
 record ClientRequest(
         String vm,
         String network,
-        String connection,
+        String connectionId,
         int port,
         String text,
         long sentAt,
         Optional<Reply> reply,
-        Optional<ConnectionLoss> loss) {
+        Optional<ConnectionLoss> connectionLoss) {
     static final int ECHO_PORT = 7;
     static final int DISK_PORT = 8;
     static final int BOOT_ID_PORT = 9;
@@ -33,7 +33,7 @@ record ClientRequest(
         return new ClientRequest(
                 vm,
                 network,
-                connection,
+                connectionId,
                 port,
                 text,
                 sentAt,
@@ -41,11 +41,11 @@ record ClientRequest(
                 Optional.empty());
     }
 
-    ClientRequest withLoss(ConnectionLoss newLoss) {
+    ClientRequest withConnectionLoss(ConnectionLoss newLoss) {
         return new ClientRequest(
                 vm,
                 network,
-                connection,
+                connectionId,
                 port,
                 text,
                 sentAt,

@@ -33,14 +33,14 @@ final class ConnectionsSurviveRule implements HistoryRule {
         var establishedConnections =
                 history.requests().stream()
                         .filter(request -> request.reply().isPresent())
-                        .map(ClientRequest::connection)
+                        .map(ClientRequest::connectionId)
                         .collect(Collectors.toSet());
         return history.requests().stream()
-                .filter(request -> establishedConnections.contains(request.connection()))
+                .filter(request -> establishedConnections.contains(request.connectionId()))
                 .filter(request -> request.network().equals(ClientRequest.EXTERNAL_NETWORK))
                 .flatMap(request ->
                         request
-                                .loss()
+                                .connectionLoss()
                                 .flatMap(loss -> checkConnectionLoss(history, request, loss))
                                 .stream())
                 .toList();
@@ -52,7 +52,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
                 history.latestSample(request.vm(), request.sentAt())
                         .filter(VmStatusSample::isProtected);
         if (protectedSample.isEmpty()
-                || history.wasStalled(protectedSample.get().at(), loss.at())) {
+                || history.wasTestHostStalled(protectedSample.get().at(), loss.at())) {
             return Optional.empty();
         }
         var faults =
@@ -81,7 +81,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
 
         long faultyNodeCount =
                 faults.stream()
-                        .filter(fault -> fault.vms().isEmpty())
+                        .filter(fault -> fault.directlyAffectedVms().isEmpty())
                         .filter(fault -> !isRoutine(fault))
                         .flatMap(fault -> fault.nodes().stream())
                         .distinct()
@@ -95,7 +95,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
         boolean vmWasDisrupted =
                 faults.stream()
                         .anyMatch(fault ->
-                                fault.vms().contains(sample.vm())
+                                fault.directlyAffectedVms().contains(sample.vm())
                                         && !harmlessKinds.contains(fault.kind()));
         return !vmWasDisrupted
                 && faultyNodeCount <= 1
@@ -114,7 +114,7 @@ final class ConnectionsSurviveRule implements HistoryRule {
 
     private static boolean isSurvivableAtAnyLevel(RecordedFault fault, VmStatusSample sample) {
         return isRoutine(fault)
-                || !fault.vms().isEmpty()
+                || !fault.directlyAffectedVms().isEmpty()
                 || !fault.nodes().contains(sample.server())
                 || fault.kind().startsWith("uplink-")
                 || SURVIVABLE_FAULTS.contains(fault.kind());

@@ -47,7 +47,7 @@ public final class CoverageMatrix {
         for (var fault : history.faults()) {
             var row = hitCounts.computeIfAbsent(fault.kind(), _ -> new TreeMap<>());
             for (var vm : history.vms()) {
-                history.latestSample(vm, fault.from())
+                history.latestSample(vm, fault.injectedAt())
                         .ifPresent(sample -> {
                             levelsInUse.add(sample.level());
                             if (fault.countsAsTested() && hits(fault, sample)) {
@@ -59,8 +59,8 @@ public final class CoverageMatrix {
     }
 
     private static boolean hits(RecordedFault fault, VmStatusSample sample) {
-        if (!fault.vms().isEmpty()) {
-            return fault.vms().contains(sample.vm());
+        if (!fault.directlyAffectedVms().isEmpty()) {
+            return fault.directlyAffectedVms().contains(sample.vm());
         }
         return (fault.nodes().isEmpty() || fault.nodes().contains(sample.server()))
                 && (!fault.kind().equals(QEMU_KILLED) || fault.targetVm().equals(sample.vm()));

@@ -61,7 +61,7 @@ public final class HistoryChecker {
 
     private static List<String> inconclusiveReasons(ChaosHistory history, ChaosReport report) {
         var inconclusiveReasons = new ArrayList<String>();
-        var runNanos = (double) (history.end() - history.begin());
+        var runNanos = (double) (history.endedAt() - history.startedAt());
         var stalledNanos = history.stalls().stream().mapToLong(Span::length).sum();
         if (stalledNanos > MAX_STALL_FRACTION * runNanos) {
             inconclusiveReasons.add(
@@ -69,7 +69,7 @@ public final class HistoryChecker {
                             .formatted(100 * stalledNanos / runNanos));
         }
         history.faults().stream()
-                .filter(fault -> fault.to() == RecordedFault.NEVER)
+                .filter(fault -> fault.repairedAt() == RecordedFault.NEVER)
                 .map(fault -> fault.kind() + " on " + fault.nodes() + " was never repaired")
                 .forEach(inconclusiveReasons::add);
         history.requests().stream()
@@ -78,7 +78,7 @@ public final class HistoryChecker {
                 .map(ClientRequest::vm)
                 .distinct()
                 .filter(vm ->
-                        history.disks().keySet().stream().noneMatch(copy -> copy.vm().equals(vm)))
+                        history.diskDumps().keySet().stream().noneMatch(copy -> copy.vm().equals(vm)))
                 .map(vm -> "the disk of " + vm + " was not read at the end")
                 .forEach(inconclusiveReasons::add);
         for (var vm : history.vms()) {

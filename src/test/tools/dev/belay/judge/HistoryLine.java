@@ -13,8 +13,8 @@ import java.util.Optional;
  *     may contain spaces
  */
 public record HistoryLine(long at, String source, String event, Map<String, String> fields) {
-    private static final String TEXT = "text";
-    private static final String TEXT_PREFIX = " " + TEXT + "=";
+    private static final String TEXT_FIELD = "text";
+    private static final String TEXT_PREFIX = " " + TEXT_FIELD + "=";
 
     /**
      * Parses the output of {@link #format}.
@@ -39,7 +39,7 @@ public record HistoryLine(long at, String source, String event, Map<String, Stri
             fields.put(parts[0], parts[1]);
         }
         if (textIndex >= 0) {
-            fields.put(TEXT, line.substring(textIndex + TEXT_PREFIX.length()));
+            fields.put(TEXT_FIELD, line.substring(textIndex + TEXT_PREFIX.length()));
         }
         return new HistoryLine(Long.parseLong(tokens[0]), tokens[1], tokens[2], fields);
     }
@@ -48,11 +48,11 @@ public record HistoryLine(long at, String source, String event, Map<String, Stri
         var line =
                 new StringBuilder().append(at).append(' ').append(source).append(' ').append(event);
         fields.forEach((name, value) -> {
-            if (!name.equals(TEXT)) {
+            if (!name.equals(TEXT_FIELD)) {
                 line.append(' ').append(name).append('=').append(value.replaceAll("\\s", "_"));
             }
         });
-        Optional.ofNullable(fields.get(TEXT))
+        Optional.ofNullable(fields.get(TEXT_FIELD))
                 .ifPresent(value ->
                         line.append(TEXT_PREFIX).append(value.replaceAll("\\p{Cntrl}", "?")));
         return line.toString();

@@ -21,20 +21,20 @@ final class NoLostWritesRule implements HistoryRule {
     @Override
     public List<Violation> check(ChaosHistory history) {
         var violations = new ArrayList<Violation>();
-        history.disks()
-                .forEach((copy, lines) -> {
+        history.diskDumps()
+                .forEach((diskCopy, lines) -> {
                     var requestsByText = new HashMap<String, ClientRequest>();
                     history.requests().stream()
                             .filter(request -> request.port() == ClientRequest.DISK_PORT)
-                            .filter(request -> request.vm().equals(copy.vm()))
+                            .filter(request -> request.vm().equals(diskCopy.vm()))
                             .forEach(request -> requestsByText.put(request.text(), request));
                     var checker =
                             new DiskCopyChecker(
-                                    copy,
+                                    diskCopy,
                                     lines,
-                                    history.initialLineCounts().getOrDefault(copy.vm(), 0L),
+                                    history.initialLineCounts().getOrDefault(diskCopy.vm(), 0L),
                                     requestsByText,
-                                    history.end(),
+                                    history.endedAt(),
                                     violations);
                     checker.checkAcknowledgedLines(history.reverts());
                     checker.checkNoUnexpectedLines();
@@ -44,7 +44,7 @@ final class NoLostWritesRule implements HistoryRule {
     }
 
     private record DiskCopyChecker(
-            VmDiskCopy copy,
+            VmDiskCopy diskCopy,
             Map<Long, String> lines,
             long initialLineCount,
             Map<String, ClientRequest> requestsByText,
@@ -123,8 +123,8 @@ final class NoLostWritesRule implements HistoryRule {
                     new Violation(
                             NAME,
                             at,
-                            copy.vm(),
-                            "disk on %s: %s".formatted(copy.server(), message)));
+                            diskCopy.vm(),
+                            "disk on %s: %s".formatted(diskCopy.server(), message)));
         }
     }
 }

@@ -27,9 +27,9 @@ final class ProtectionRestoredRule implements HistoryRule {
     static final Duration MIN_STABLE_TIME = Duration.ofSeconds(5);
     private static final Duration MAX_SAMPLE_GAP = Duration.ofSeconds(3);
 
-    private record FaultFreePeriod(Span span, List<String> precedingFaults) {
+    private record FaultFreePeriod(Span span, List<String> precedingFaultKinds) {
         long timeoutNanos() {
-            return (precedingFaults.stream().anyMatch(kind -> kind.startsWith("cut"))
+            return (precedingFaultKinds.stream().anyMatch(kind -> kind.startsWith("cut"))
                             ? RECOVERY_TIMEOUT_AFTER_CUT
                             : RECOVERY_TIMEOUT)
                     .toNanos();
@@ -40,9 +40,9 @@ final class ProtectionRestoredRule implements HistoryRule {
     public List<Violation> check(ChaosHistory history) {
         var violations = new ArrayList<Violation>();
         for (var period : faultFreePeriods(history)) {
-            long begin = period.span().from();
-            long deadline = begin + period.timeoutNanos();
-            deadline += STALL_FACTOR * history.stalledNanos(begin, deadline);
+            long start = period.span().from();
+            long deadline = start + period.timeoutNanos();
+            deadline += STALL_FACTOR * history.stalledNanos(start, deadline);
             if (period.span().to() < deadline + MIN_STABLE_TIME.toNanos()) {
                 continue;
             }
@@ -58,7 +58,7 @@ final class ProtectionRestoredRule implements HistoryRule {
                                                     MIN_STABLE_TIME.toSeconds(),
                                                     Duration.ofNanos(period.timeoutNanos())
                                                             .toSeconds(),
-                                                    String.join(", ", period.precedingFaults()))));
+                                                    String.join(", ", period.precedingFaultKinds()))));
                 }
             }
         }
@@ -69,7 +69,7 @@ final class ProtectionRestoredRule implements HistoryRule {
     private static List<FaultFreePeriod> faultFreePeriods(ChaosHistory history) {
         var faults =
                 history.faults().stream()
-                        .sorted(Comparator.comparing(RecordedFault::from))
+                        .sorted(Comparator.comparing(RecordedFault::injectedAt))
                         .toList();
         var periods = new ArrayList<FaultFreePeriod>();
         var faultKinds = new ArrayList<String>();
@@ -79,15 +79,15 @@ final class ProtectionRestoredRule implements HistoryRule {
                     i < faults.size()
                             ? Optional.of(faults.get(i))
                             : Optional.<RecordedFault>empty();
-            long from = fault.map(RecordedFault::from).orElse(history.end());
-            if (!faultKinds.isEmpty() && from > repairedAt) {
+            long nextFaultAt = fault.map(RecordedFault::injectedAt).orElse(history.endedAt());
+            if (!faultKinds.isEmpty() && nextFaultAt > repairedAt) {
                 periods.add(
-                        new FaultFreePeriod(new Span(repairedAt, from), List.copyOf(faultKinds)));
+                        new FaultFreePeriod(new Span(repairedAt, nextFaultAt), List.copyOf(faultKinds)));
                 faultKinds.clear();
             }
             if (fault.isPresent()) {
                 faultKinds.add(fault.get().kind());
-                repairedAt = Math.max(repairedAt, fault.get().to());
+                repairedAt = Math.max(repairedAt, fault.get().repairedAt());
             }
         }
         return periods;
@@ -95,18 +95,18 @@ final class ProtectionRestoredRule implements HistoryRule {
 
     private static boolean isRestored(ChaosHistory history, String vm, Span period, long deadline) {
         long protectedSince = Long.MAX_VALUE;
-        long previousAt = Long.MIN_VALUE;
+        long previousSampleAt = Long.MIN_VALUE;
         for (var sample : history.samplesOf(vm)) {
             if (sample.at() < period.from() || sample.at() > period.to()) {
                 continue;
             }
-            boolean isContiguous = sample.at() - previousAt <= MAX_SAMPLE_GAP.toNanos();
+            boolean isContiguous = sample.at() - previousSampleAt <= MAX_SAMPLE_GAP.toNanos();
             if (!sample.isProtected()) {
                 protectedSince = Long.MAX_VALUE;
             } else if (protectedSince == Long.MAX_VALUE || !isContiguous) {
                 protectedSince = sample.at();
             }
-            previousAt = sample.at();
+            previousSampleAt = sample.at();
             if (protectedSince > deadline && protectedSince != Long.MAX_VALUE) {
                 return false;
             }

@@ -6,19 +6,19 @@ import java.util.List;
  * A fault or operator command that a chaos test applied to the cluster.
  *
  * @param nodes the affected nodes
- * @param vms the VMs to which the fault or command was applied directly
+ * @param directlyAffectedVms the VMs to which the fault or command was applied directly
  * @param targetVm the VM whose resilience this fault was meant to test, or "" if none
- * @param from the time of injection
- * @param to the time of repair, or {@link #NEVER}
+ * @param injectedAt the time of injection
+ * @param repairedAt the time of repair, or {@link #NEVER}
  * @param refused whether the attempt to apply the fault or command reported a failure
  */
 record RecordedFault(
         String kind,
         List<String> nodes,
-        List<String> vms,
+        List<String> directlyAffectedVms,
         String targetVm,
-        long from,
-        long to,
+        long injectedAt,
+        long repairedAt,
         boolean refused) {
     static final long NEVER = Long.MAX_VALUE;
 
@@ -27,18 +27,18 @@ record RecordedFault(
      * refusal is a valid outcome.
      */
     boolean countsAsTested() {
-        return !refused || !vms.isEmpty();
+        return !refused || !directlyAffectedVms.isEmpty();
     }
 
     RecordedFault withRepairTime(long at) {
-        return new RecordedFault(kind, nodes, vms, targetVm, from, at, refused);
+        return new RecordedFault(kind, nodes, directlyAffectedVms, targetVm, injectedAt, at, refused);
     }
 
     RecordedFault asRefused() {
-        return new RecordedFault(kind, nodes, vms, targetVm, from, to, true);
+        return new RecordedFault(kind, nodes, directlyAffectedVms, targetVm, injectedAt, repairedAt, true);
     }
 
     boolean overlaps(long begin, long end) {
-        return from <= end && to >= begin;
+        return injectedAt <= end && repairedAt >= begin;
     }
 }

@@ -6,27 +6,27 @@ import java.util.Map;
  * The timeline of taking a VM snapshot and then trying to revert to it. A revert is expected to
  * discard the writes since the snapshot.
  *
- * @param stages the time at which each stage was reached. The snapshot's stages are {@code saving}
+ * @param stageTimes the time at which each stage was reached. The snapshot's stages are {@code saving}
  *     and {@code saved}. The revert's stages are {@code requested}, {@code accepted} and {@code
  *     over} (finished).
  */
-record RecordedRevert(String vm, Map<String, Long> stages) {
+record RecordedRevert(String vm, Map<String, Long> stageTimes) {
     /** Returns whether the write may be newer than the snapshot and older than the revert. */
     boolean mayDiscard(ClientRequest write, long acknowledgedAt) {
         return write.vm().equals(vm)
-                && stages.containsKey("requested")
+                && stageTimes.containsKey("requested")
                 && acknowledgedAt > timeOf("saving")
                 && write.sentAt() < timeOf("over");
     }
 
     boolean mustDiscard(ClientRequest write, long acknowledgedAt) {
         return write.vm().equals(vm)
-                && stages.containsKey("accepted")
+                && stageTimes.containsKey("accepted")
                 && write.sentAt() > timeOf("saved")
                 && acknowledgedAt < timeOf("requested");
     }
 
     private long timeOf(String stage) {
-        return stages.getOrDefault(stage, Long.MAX_VALUE);
+        return stageTimes.getOrDefault(stage, Long.MAX_VALUE);
     }
 }

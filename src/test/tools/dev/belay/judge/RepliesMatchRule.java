@@ -21,8 +21,8 @@ final class RepliesMatchRule implements HistoryRule {
             if (request.port() != ClientRequest.ECHO_PORT) {
                 continue;
             }
-            int sequence = requestCounts.merge(request.connection(), 1, Integer::sum);
-            var expected = sequence + " " + request.text();
+            int sequenceNumber = requestCounts.merge(request.connectionId(), 1, Integer::sum);
+            var expected = sequenceNumber + " " + request.text();
             request.reply()
                     .filter(reply -> !reply.text().equals(expected))
                     .ifPresent(reply ->

@@ -53,9 +53,9 @@ final class SingleBootRule implements HistoryRule {
             int bootIndex = firstReplies.indexOf(firstReplyByBoot.get(bootReply.bootId()));
             firstReplies.stream()
                     .skip(bootIndex + 1L)
-                    .filter(newerBoot -> newerBoot.reply().at() < bootReply.sentAt())
+                    .filter(newerBootReply -> newerBootReply.reply().at() < bootReply.sentAt())
                     .findFirst()
-                    .ifPresent(newerBoot ->
+                    .ifPresent(newerBootReply ->
                             violations.add(
                                     new Violation(
                                             NAME,
@@ -66,12 +66,12 @@ final class SingleBootRule implements HistoryRule {
                                                             bootReply.bootId(),
                                                             bootReply.network(),
                                                             (bootReply.sentAt()
-                                                                            - newerBoot
+                                                                            - newerBootReply
                                                                                     .reply()
                                                                                     .at())
                                                                     / 1_000_000,
-                                                            newerBoot.bootId(),
-                                                            newerBoot.network()))));
+                                                            newerBootReply.bootId(),
+                                                            newerBootReply.network()))));
         }
         return violations;
     }

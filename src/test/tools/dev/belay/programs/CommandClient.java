@@ -18,15 +18,15 @@ public final class CommandClient implements GuestConnection {
     }
 
     /** Returns a client that logs in over SSH and runs a no-op command. */
-    public static CommandClient login(DebianGuest guest) {
-        return asRoot(guest, "true");
+    public static CommandClient forSshLogin(DebianGuest guest) {
+        return forRootCommand(guest, "true");
     }
 
-    public static CommandClient asRoot(DebianGuest guest, String shellCommand) {
+    public static CommandClient forRootCommand(DebianGuest guest, String shellCommand) {
         return new CommandClient(sshCommand("ssh", guest, "root@" + guest.address(), shellCommand));
     }
 
-    public static CommandClient copyBySsh(DebianGuest guest) {
+    public static CommandClient forScpUpload(DebianGuest guest) {
         return new CommandClient(
                 sshCommand(
                         "scp",
@@ -36,7 +36,7 @@ public final class CommandClient implements GuestConnection {
                         "root@" + guest.address() + ":/srv/files/scp"));
     }
 
-    public static CommandClient copyToShare(DebianGuest guest) {
+    public static CommandClient forSambaUpload(DebianGuest guest) {
         return new CommandClient(
                 List.of(
                         "smbclient",
@@ -67,7 +67,7 @@ public final class CommandClient implements GuestConnection {
     }
 
     @Override
-    public boolean exchange(long number) throws IOException {
+    public boolean sendAndCheckReply(long requestNumber) throws IOException {
         var process = new ProcessBuilder(command).redirectErrorStream(true).start();
         try {
             process.getOutputStream().close();

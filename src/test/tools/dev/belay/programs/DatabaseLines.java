@@ -49,9 +49,9 @@ public final class DatabaseLines implements AutoCloseable {
                             connection.prepareStatement(
                                     "select number, text from lines order by number")) {
                         query.setFetchSize(FETCH_SIZE);
-                        try (var lines = query.executeQuery()) {
-                            while (lines.next()
-                                    && visitor.test(lines.getLong(1), lines.getString(2))) {
+                        try (var rows = query.executeQuery()) {
+                            while (rows.next()
+                                    && visitor.test(rows.getLong(1), rows.getString(2))) {
                                 // The loop condition consumes each row.
                             }
                         }

@@ -20,7 +20,7 @@ public final class DatabaseReader implements GuestConnection {
     }
 
     @Override
-    public boolean exchange(long number) throws IOException {
+    public boolean sendAndCheckReply(long sequenceNumber) throws IOException {
         return database.execute(connection -> {
             try (var query =
                     connection.prepareStatement(
@@ -41,17 +41,17 @@ public final class DatabaseReader implements GuestConnection {
             try (var query =
                     connection.prepareStatement(
                             "select (extract(epoch from clock_timestamp()) * 1000000)::bigint")) {
-                var shortestRoundTrip = Long.MAX_VALUE;
+                var minRoundTripNanos = Long.MAX_VALUE;
                 var lag = Duration.ZERO;
                 for (int sample = 0; sample < CLOCK_SAMPLES; sample++) {
-                    var sentAt = System.nanoTime();
+                    var sentAtNanos = System.nanoTime();
                     var guestTime = Duration.ofNanos(Database.queryLong(query) * 1000);
-                    var roundTrip = System.nanoTime() - sentAt;
-                    if (roundTrip < shortestRoundTrip) {
-                        shortestRoundTrip = roundTrip;
+                    var roundTripNanos = System.nanoTime() - sentAtNanos;
+                    if (roundTripNanos < minRoundTripNanos) {
+                        minRoundTripNanos = roundTripNanos;
                         lag =
                                 Duration.between(Instant.EPOCH, Instant.now())
-                                        .minusNanos(roundTrip / 2)
+                                        .minusNanos(roundTripNanos / 2)
                                         .minus(guestTime);
                     }
                 }

@@ -35,7 +35,7 @@ public final class DatabaseWriter implements GuestConnection {
     }
 
     @Override
-    public boolean exchange(long transactionNumber) throws IOException {
+    public boolean sendAndCheckReply(long transactionNumber) throws IOException {
         return database.execute(connection -> {
             runTransaction(connection, transactionNumber);
             connection.commit();

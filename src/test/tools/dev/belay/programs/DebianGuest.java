@@ -74,27 +74,27 @@ public record DebianGuest(String name, String address, Path imageDirectory) {
 
     public void awaitServices(LabOptions.ProgressListener progress) {
         progress.report("booting Debian in VM " + name + ", which takes a minute or more");
-        var deadline = System.nanoTime() + BOOT_TIMEOUT.toNanos();
+        var deadlineNanos = System.nanoTime() + BOOT_TIMEOUT.toNanos();
         for (var service :
                 List.<Map.Entry<String, ServiceConnector>>of(
                         Map.entry("nginx", guest -> WebClient.https(guest, WebPage.SMALL)),
                         Map.entry("PostgreSQL", DatabaseReader::new),
-                        Map.entry("Samba", CommandClient::copyToShare),
-                        Map.entry("OpenSSH", CommandClient::login))) {
-            awaitService(service.getKey(), service.getValue(), deadline);
+                        Map.entry("Samba", CommandClient::forSambaUpload),
+                        Map.entry("OpenSSH", CommandClient::forSshLogin))) {
+            awaitService(service.getKey(), service.getValue(), deadlineNanos);
             progress.report(service.getKey() + " is up");
         }
     }
 
-    private void awaitService(String service, ServiceConnector connector, long deadline) {
+    private void awaitService(String service, ServiceConnector connector, long deadlineNanos) {
         while (true) {
             try (var client = connector.open(this)) {
-                if (client.exchange(1)) {
+                if (client.sendAndCheckReply(1)) {
                     return;
                 }
                 throw new IOException("unexpected reply");
             } catch (IOException e) {
-                if (System.nanoTime() > deadline) {
+                if (System.nanoTime() > deadlineNanos) {
                     throw new LabException(
                             "%s in VM %s did not respond within %d min; last error: %s"
                                     .formatted(

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
  */
 public record LibvirtServer(Lab lab, String name) {
     private static final Duration TIMEOUT = Duration.ofMinutes(4);
-    private static final String SCRIPT =
+    private static final String HOST_SETUP_SCRIPT =
             Path.of(System.getProperty("belay.root", "../.."), "src/test/resources/libvirt-host.sh")
                     .toAbsolutePath()
                     .normalize()
@@ -30,7 +30,7 @@ public record LibvirtServer(Lab lab, String name) {
                                         "bash",
                                         "-c",
                                         "config=${*: -1}; [[ $config == */witness/* ]] || set -- \"$0\" \"${config%/*}\" \"$@\"; exec \"$@\"",
-                                        SCRIPT),
+                                        HOST_SETUP_SCRIPT),
                                 LabOptions.defaultNodeCommand().stream())
                         .toList());
     }
@@ -59,18 +59,18 @@ public record LibvirtServer(Lab lab, String name) {
     public String belayCommand(String args) {
         var nodeCommand = lab.nodeCommand();
         return nodeCommand
-                .subList(nodeCommand.indexOf(SCRIPT) + 1, nodeCommand.indexOf("node"))
+                .subList(nodeCommand.indexOf(HOST_SETUP_SCRIPT) + 1, nodeCommand.indexOf("node"))
                 .stream()
                 .map(Tool::shellQuote)
-                .collect(Collectors.joining(" ", "BELAY_API=" + lab.api(name) + " ", " " + args));
+                .collect(Collectors.joining(" ", "BELAY_API=" + lab.apiUri(name) + " ", " " + args));
     }
 
     /**
      * Defines a test VM with {@code virt-install}, and returns its IP address.
      *
-     * @param disk the path of the qcow2 file to create
+     * @param diskPath the path of the qcow2 file to create
      */
-    public String install(String vm, String disk, String options) {
+    public String defineVm(String vm, String diskPath, String virtInstallOptions) {
         var address = lab.reserveAddress(vm);
         run(
                 """
@@ -85,8 +85,8 @@ public record LibvirtServer(Lab lab, String name) {
                         .formatted(
                                 lab.sharedDirectory(),
                                 vm,
-                                disk,
-                                options,
+                                diskPath,
+                                virtInstallOptions,
                                 TestVm.KERNEL_OPTIONS,
                                 address));
         return address;

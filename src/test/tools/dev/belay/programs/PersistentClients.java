@@ -23,15 +23,15 @@ public final class PersistentClients implements AutoCloseable {
 
     /** The combined results of all web clients or all database clients. */
     public record Statistics(
-            long replies, Duration longestWait, long wrongReplies, List<String> disconnectReasons) {
+            long replyCount, Duration longestWait, long wrongReplyCount, List<String> disconnectReasons) {
         private static Statistics of(List<SteadyClient.Stats> perClient) {
             return new Statistics(
-                    perClient.stream().mapToLong(SteadyClient.Stats::replies).sum(),
+                    perClient.stream().mapToLong(SteadyClient.Stats::replyCount).sum(),
                     perClient.stream()
                             .map(SteadyClient.Stats::longestWait)
                             .max(Comparator.naturalOrder())
                             .orElse(Duration.ZERO),
-                    perClient.stream().mapToLong(SteadyClient.Stats::wrongReplies).sum(),
+                    perClient.stream().mapToLong(SteadyClient.Stats::wrongReplyCount).sum(),
                     perClient.stream()
                             .map(SteadyClient.Stats::failure)
                             .flatMap(Optional::stream)
@@ -39,14 +39,14 @@ public final class PersistentClients implements AutoCloseable {
         }
 
         public boolean hasNoErrors() {
-            return wrongReplies == 0 && disconnectReasons.isEmpty();
+            return wrongReplyCount == 0 && disconnectReasons.isEmpty();
         }
     }
 
     public PersistentClients(DebianGuest guest, int clientsPerService) throws IOException {
         this.guest = guest;
         try {
-            for (int number = 1; number <= clientsPerService; number++) {
+            for (int i = 1; i <= clientsPerService; i++) {
                 webClients.add(new SteadyClient(WebClient.https(guest, WebPage.SMALL), THINK_TIME));
                 var writer = new DatabaseWriter(guest);
                 databaseClients.put(writer.name(), new SteadyClient(writer, THINK_TIME));
@@ -66,9 +66,9 @@ public final class PersistentClients implements AutoCloseable {
     }
 
     /** Waits until each client has received further replies or lost its connection. */
-    public void awaitReplies() {
-        webClients.forEach(SteadyClient::awaitSettledStats);
-        databaseClients.values().forEach(SteadyClient::awaitSettledStats);
+    public void awaitMoreReplies() {
+        webClients.forEach(SteadyClient::awaitMoreReplies);
+        databaseClients.values().forEach(SteadyClient::awaitMoreReplies);
     }
 
     public void resetLongestWaits() {
@@ -81,7 +81,7 @@ public final class PersistentClients implements AutoCloseable {
         webClients.forEach(SteadyClient::finish);
         var acknowledgedByWriter = new HashMap<String, Long>();
         databaseClients.forEach(
-                (name, writer) -> acknowledgedByWriter.put(name, writer.finish().replies()));
+                (name, writer) -> acknowledgedByWriter.put(name, writer.finish().replyCount()));
         return TransactionAudit.of(guest, acknowledgedByWriter);
     }
 

@@ -13,9 +13,9 @@ public interface ServiceConnector {
         return guest ->
                 new GuestConnection() {
                     @Override
-                    public boolean exchange(long number) throws IOException {
+                    public boolean sendAndCheckReply(long number) throws IOException {
                         try (var connection = connector.open(guest)) {
-                            return connection.exchange(1);
+                            return connection.sendAndCheckReply(1);
                         }
                     }
 

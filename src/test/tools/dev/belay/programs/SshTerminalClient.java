@@ -24,20 +24,20 @@ public final class SshTerminalClient implements GuestConnection {
                         .redirectErrorStream(true)
                         .start();
         terminalOutput = ssh.getInputStream();
-        var output = new StringBuilder();
-        while (output.indexOf(READY_MARKER) < 0) {
-            int next = terminalOutput.read();
-            if (next < 0) {
+        var loginOutput = new StringBuilder();
+        while (loginOutput.indexOf(READY_MARKER) < 0) {
+            int nextByte = terminalOutput.read();
+            if (nextByte < 0) {
                 close();
-                throw new IOException("cannot open a terminal; ssh output: " + output);
+                throw new IOException("cannot open a terminal; ssh output: " + loginOutput);
             }
-            output.append((char) next);
+            loginOutput.append((char) nextByte);
         }
     }
 
     @Override
-    public boolean exchange(long number) throws IOException {
-        var key = "abcdefghijklmnopqrstuvwxyz".charAt((int) (number % 26));
+    public boolean sendAndCheckReply(long requestNumber) throws IOException {
+        var key = "abcdefghijklmnopqrstuvwxyz".charAt((int) (requestNumber % 26));
         var keyboard = ssh.getOutputStream();
         keyboard.write(String.valueOf(key).getBytes(StandardCharsets.US_ASCII));
         keyboard.flush();

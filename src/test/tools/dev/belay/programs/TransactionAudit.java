@@ -13,11 +13,11 @@ import java.util.Map;
  * Compares the transactions that the guest's database acknowledged with those that it stored.
  *
  * @param unexpected the number of stored transactions that no client sent
- * @param totals the sum of the amounts in each of pgbench's four tables; all four sums must be
+ * @param tableTotals the sum of the amounts in each of pgbench's four tables; all four sums must be
  *     equal
  */
 public record TransactionAudit(
-        long acknowledged, long missing, long duplicated, long unexpected, List<Long> totals) {
+        long acknowledged, long missing, long duplicated, long unexpected, List<Long> tableTotals) {
     private static final List<String> TOTAL_QUERIES =
             List.of(
                     "select sum(abalance) from pgbench_accounts",
@@ -39,16 +39,16 @@ public record TransactionAudit(
             for (var writer : acknowledgedByWriter.keySet()) {
                 storedByWriter.put(writer, readTransactionNumbers(database, writer));
             }
-            var totals = new ArrayList<Long>();
+            var tableTotals = new ArrayList<Long>();
             for (var sql : TOTAL_QUERIES) {
-                totals.add(
+                tableTotals.add(
                         database.execute(connection -> {
                             try (var statement = connection.prepareStatement(sql)) {
                                 return Database.queryLong(statement);
                             }
                         }));
             }
-            return of(acknowledgedByWriter, storedByWriter, totals);
+            return of(acknowledgedByWriter, storedByWriter, tableTotals);
         }
     }
 
@@ -60,7 +60,7 @@ public record TransactionAudit(
     static TransactionAudit of(
             Map<String, Long> acknowledgedByWriter,
             Map<String, List<Long>> storedByWriter,
-            List<Long> totals) {
+            List<Long> tableTotals) {
         long missing = 0;
         long duplicated = 0;
         long unexpected = 0;
@@ -77,7 +77,7 @@ public record TransactionAudit(
         long totalAcknowledged =
                 acknowledgedByWriter.values().stream().mapToLong(Long::longValue).sum();
         return new TransactionAudit(
-                totalAcknowledged, missing, duplicated, unexpected, List.copyOf(totals));
+                totalAcknowledged, missing, duplicated, unexpected, List.copyOf(tableTotals));
     }
 
     private static List<Long> readTransactionNumbers(Database database, String writer)
@@ -107,6 +107,6 @@ public record TransactionAudit(
         return missing == 0
                 && duplicated == 0
                 && unexpected == 0
-                && totals.stream().distinct().count() == 1;
+                && tableTotals.stream().distinct().count() == 1;
     }
 }

@@ -110,7 +110,7 @@ public final class WebClient implements GuestConnection {
     }
 
     @Override
-    public boolean exchange(long number) throws IOException {
+    public boolean sendAndCheckReply(long requestNumber) throws IOException {
         return page.matches(get(page.path()));
     }
 
@@ -123,7 +123,7 @@ public final class WebClient implements GuestConnection {
                                 .getBytes(StandardCharsets.US_ASCII));
         var status = readLine();
         var length = 0;
-        for (int headers = 0; headers < MAX_HEADERS; headers++) {
+        for (int headerCount = 0; headerCount < MAX_HEADERS; headerCount++) {
             var header = readLine().toLowerCase(Locale.ROOT);
             if (header.isEmpty()) {
                 var content = in.readNBytes(length);
@@ -141,11 +141,11 @@ public final class WebClient implements GuestConnection {
 
     private String readLine() throws IOException {
         var line = new StringBuilder();
-        for (int next = in.read(); next != '\n'; next = in.read()) {
-            if (next < 0) {
+        for (int nextByte = in.read(); nextByte != '\n'; nextByte = in.read()) {
+            if (nextByte < 0) {
                 throw new EOFException("the web server closed the connection");
             }
-            line.append((char) next);
+            line.append((char) nextByte);
         }
         return line.toString().strip();
     }

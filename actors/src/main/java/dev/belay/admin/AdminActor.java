@@ -5,7 +5,7 @@ import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerInput;
@@ -40,7 +40,7 @@ public final class AdminActor {
     public record ToVm(
             VmName vm,
             VmInput.Request input,
-            RequestAudited audit,
+            AuditRecord audit,
             ActorRef<Reply<VmState>> replyTo)
             implements Command {}
 
@@ -50,12 +50,12 @@ public final class AdminActor {
     public record ToServer(
             ServerName server,
             ServerInput.Request input,
-            RequestAudited audit,
+            AuditRecord audit,
             ActorRef<Reply<ServerState>> replyTo)
             implements Command {}
 
     public record ToCluster(
-            ClusterInput.Request input, RequestAudited audit, ActorRef<Reply<ClusterState>> replyTo)
+            ClusterInput.Request input, AuditRecord audit, ActorRef<Reply<ClusterState>> replyTo)
             implements Command {}
 
     public record ToSingleton<I, S>(
@@ -67,17 +67,17 @@ public final class AdminActor {
     private final ClusterSharding sharding;
     private final NodeVersions versions;
     private final ToIntFunction<Object> requiredVersion;
-    private final BiConsumer<ServerName, ServerNode.Message> sendToServer;
+    private final BiConsumer<ServerName, ServerNode.Message> sendToServerNode;
 
     private AdminActor(
             ClusterSharding sharding,
             NodeVersions versions,
             ToIntFunction<Object> requiredVersion,
-            BiConsumer<ServerName, ServerNode.Message> sendToServer) {
+            BiConsumer<ServerName, ServerNode.Message> sendToServerNode) {
         this.sharding = sharding;
         this.versions = versions;
         this.requiredVersion = requiredVersion;
-        this.sendToServer = sendToServer;
+        this.sendToServerNode = sendToServerNode;
     }
 
     /**
@@ -88,7 +88,7 @@ public final class AdminActor {
     public static Behavior<Command> create(
             NodeVersions versions,
             ToIntFunction<Object> requiredVersion,
-            BiConsumer<ServerName, ServerNode.Message> sendToServer) {
+            BiConsumer<ServerName, ServerNode.Message> sendToServerNode) {
         return Behaviors.supervise(
                         Behaviors.<Command>setup(context ->
                                 Behaviors.receiveMessage(
@@ -96,7 +96,7 @@ public final class AdminActor {
                                                         ClusterSharding.get(context.getSystem()),
                                                         versions,
                                                         requiredVersion,
-                                                        sendToServer)
+                                                        sendToServerNode)
                                                 ::forward)))
                 .onFailure(SupervisorStrategy.resume());
     }
@@ -106,13 +106,13 @@ public final class AdminActor {
         boolean includeAudit = versions.clusterVersion() > ClusterVersion.FIRST;
         switch (command) {
             case ToVm(var vm, var input, var audit, var replyTo)
-                    when acceptOrReject(input, replyTo) -> {
+                    when checkVersionOrReject(input, replyTo) -> {
                 var request = new VmEntity.Request(input, replyTo);
                 sharding.entityRefFor(VmEntity.KEY, vm.value())
                         .tell(includeAudit ? new VmEntity.AuditedRequest(audit, request) : request);
             }
             case ToServer(var server, var input, var audit, var replyTo)
-                    when acceptOrReject(input, replyTo) -> {
+                    when checkVersionOrReject(input, replyTo) -> {
                 var request = new ServerEntity.Request(input, replyTo);
                 sharding.entityRefFor(ServerEntity.KEY, server.value())
                         .tell(
@@ -121,7 +121,7 @@ public final class AdminActor {
                                         : request);
             }
             case ToCluster(var input, var audit, var replyTo)
-                    when acceptOrReject(input, replyTo) -> {
+                    when checkVersionOrReject(input, replyTo) -> {
                 var request = new ClusterEntity.Request(input, replyTo);
                 sharding.entityRefFor(ClusterEntity.KEY, ClusterEntity.ID)
                         .tell(
@@ -131,7 +131,7 @@ public final class AdminActor {
             }
             case ToSingleton<?, ?>(var singleton, var request)
                     when isMemberListOfNewCluster(singleton)
-                            || acceptOrReject(request.input(), request.replyTo()) ->
+                            || checkVersionOrReject(request.input(), request.replyTo()) ->
                     sharding.entityRefFor(SingletonEntity.key(singleton.region()), singleton.id())
                             .tell(request);
             case ToVm _,
@@ -141,7 +141,7 @@ public final class AdminActor {
             case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
                             .tell(new VmEntity.GetState(replyTo));
-            case QueryServer(var server, var query) -> sendToServer.accept(server, query);
+            case QueryServer(var server, var query) -> sendToServerNode.accept(server, query);
         }
         return Behaviors.same();
     }
@@ -160,8 +160,8 @@ public final class AdminActor {
      * Returns whether the cluster version allows the input, and replies with a rejection if it does
      * not.
      */
-    private <S> boolean acceptOrReject(Object input, ActorRef<Reply<S>> replyTo) {
-        var refusal = versions.refusalReason(requiredVersion.applyAsInt(input));
+    private <S> boolean checkVersionOrReject(Object input, ActorRef<Reply<S>> replyTo) {
+        var refusal = versions.featureUnavailableReason(requiredVersion.applyAsInt(input));
         refusal.ifPresent(reason -> replyTo.tell(Reply.conflict(reason)));
         return refusal.isEmpty();
     }

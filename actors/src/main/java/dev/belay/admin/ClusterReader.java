@@ -27,19 +27,19 @@ public interface ClusterReader {
     <S> S state(Singleton<?, ?, S> singleton);
 
     /** Returns the latest report that the given node sent about itself. */
-    Optional<NodeReport> report(ServerName node);
+    Optional<NodeReport> latestReportOf(ServerName node);
 
     /**
      * Returns the notices that exist only on this node, such as the notice that a failover drill is
      * in progress.
      */
-    List<Concern> notices();
+    List<Concern> localNotices();
 
     /**
      * Returns whether this node is receiving updates from the journal (the replicated event log).
      * If it is not, all of its state may be stale.
      */
-    boolean isCurrent();
+    boolean isCaughtUp();
 
     /** Returns a counter that increases whenever this node's copy of the state changes. */
     long changeCount();
@@ -47,11 +47,11 @@ public interface ClusterReader {
     Readiness readiness();
 
     /** Returns the cluster version, which identifies the message and storage formats in use. */
-    int version();
+    int clusterVersion();
 
     /**
      * Returns the reason why features of the given cluster version are not available yet, or empty
      * if they are.
      */
-    Optional<String> versionRefusal(int requiredVersion);
+    Optional<String> errorIfVersionBelow(int requiredVersion);
 }

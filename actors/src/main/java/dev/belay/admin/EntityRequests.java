@@ -2,7 +2,7 @@ package dev.belay.admin;
 
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerInput;
@@ -23,21 +23,21 @@ public interface EntityRequests {
      * A VM's state as reported by its entity. If the entity does not reply in time, the state comes
      * from this node's copy of the journal.
      *
-     * @param current whether the entity replied and the journal has a Raft leader. If false, this
+     * @param upToDate whether the entity replied and the journal has a Raft leader. If false, this
      *     node may be partitioned from the others and the state may be stale
      */
-    record VmLookup(VmState state, boolean current) {}
+    record VmLookup(VmState state, boolean upToDate) {}
 
     CompletionStage<VmLookup> lookUp(VmName vm);
 
     CompletionStage<Reply<VmState>> request(
-            VmName vm, VmInput.Request request, RequestAudited audit);
+            VmName vm, VmInput.Request request, AuditRecord audit);
 
     CompletionStage<Reply<NodeInfo>> request(
-            ServerName server, ServerInput.Request request, RequestAudited audit);
+            ServerName server, ServerInput.Request request, AuditRecord audit);
 
     CompletionStage<Reply<ClusterState>> request(
-            ClusterInput.Request request, RequestAudited audit);
+            ClusterInput.Request request, AuditRecord audit);
 
     /**
      * Sends a request to a singleton entity.
@@ -45,5 +45,5 @@ public interface EntityRequests {
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     <I, S> CompletionStage<Reply<S>> request(
-            Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit);
+            Singleton<I, ?, S> singleton, I input, Optional<AuditRecord> audit);
 }

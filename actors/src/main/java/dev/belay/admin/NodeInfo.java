@@ -18,7 +18,7 @@ import java.util.Optional;
  *     never admitted
  * @param clockAhead how far the node's clock is ahead of the local clock (negative if behind);
  *     empty if negligible or unknown
- * @param openToAll whether the node's API accepts requests without a token; empty if unknown
+ * @param allowsAnonymousAccess whether the node's API accepts requests without a token; empty if unknown
  * @param cutOffFrom the peers to which the node's direct link is down in at least one direction.
  *     Other nodes still reach both the node and these peers
  * @param fenceAgentError the reason why the node's fence agent would fail if the local node called
@@ -28,14 +28,14 @@ public record NodeInfo(
         ServerName name,
         String role,
         String address,
-        String api,
+        String apiUrl,
         boolean voter,
         boolean reachable,
         String state,
         Optional<ServerState> server,
         List<VmName> vms,
         Optional<Duration> clockAhead,
-        Optional<Boolean> openToAll,
+        Optional<Boolean> allowsAnonymousAccess,
         List<ServerName> cutOffFrom,
         Optional<String> fenceAgentError) {
     public NodeInfo withVms(List<VmName> newVms) {
@@ -43,14 +43,14 @@ public record NodeInfo(
                 name,
                 role,
                 address,
-                api,
+                apiUrl,
                 voter,
                 reachable,
                 state,
                 server,
                 newVms,
                 clockAhead,
-                openToAll,
+                allowsAnonymousAccess,
                 cutOffFrom,
                 fenceAgentError);
     }

@@ -2,7 +2,7 @@ package dev.belay.admin;
 
 import dev.belay.entity.Reply;
 import dev.belay.model.ServerName;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import dev.belay.server.ServerNode;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
@@ -29,15 +29,15 @@ public interface ServerQueries {
     <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout);
 
     /** Sends a query that opens a bidirectional stream. Closing either direction closes both. */
-    CompletionStage<Reply<GuestStreams>> open(
+    CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query);
 
     /** Opens a bidirectional stream, allowing extra time for it to open. */
-    default CompletionStage<Reply<GuestStreams>> open(
+    default CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server,
             Query<ServerQueryHandler.ChannelOpened> query,
             Duration extraTimeout) {
-        return open(server, query);
+        return openStream(server, query);
     }
 
     /**

@@ -58,15 +58,15 @@ public final class BackupHistory {
                 clusterId = clusterId.isEmpty() ? uuid("cluster " + idSeed) : clusterId;
                 var vmId = uuid(clusterId + " " + idSeed);
                 vmIds.put(vm, vmId);
-                owners.create(vmId, created.spec());
+                owners.onVmCreated(vmId, created.spec());
                 // If the VM was restored from a backup, the retention policy treats its new backups
                 // as part of the same series.
-                var source = BackupSources.restoredFrom(created.spec());
+                var sourceBackup = BackupSources.restoredFrom(created.spec());
                 restoredImages.put(
                         vm,
                         created.spec()
                                 .files()
-                                .filter(file -> source.filter(file::startsWith).isPresent())
+                                .filter(file -> sourceBackup.filter(file::startsWith).isPresent())
                                 .toList());
                 scheduledBackups.remove(vm);
                 vmsBeforeRevert.remove(vm);
@@ -76,7 +76,7 @@ public final class BackupHistory {
                             .ifPresent(directory -> recordScheduledBackup(vm, directory));
             case BackupPlanEvent.BackupStored(_, _, var backup) ->
                     latestBackupsByTarget
-                            .computeIfAbsent(parent(backup.directory()), _ -> new LinkedHashMap<>())
+                            .computeIfAbsent(targetOf(backup.directory()), _ -> new LinkedHashMap<>())
                             .putLast(backup.server(), backup);
             default -> {}
         }
@@ -86,7 +86,7 @@ public final class BackupHistory {
      * Applies a change of a VM's state. The caller must pass every change, after the corresponding
      * journal entry.
      */
-    public synchronized void apply(VmState before, VmEvent event, VmState after) {
+    public synchronized void applyVmTransition(VmState before, VmEvent event, VmState after) {
         if (before instanceof VmState.Present previous) {
             var spec = (after instanceof VmState.Present current ? current : previous).vm().spec();
             owners.apply(spec, event);
@@ -109,7 +109,7 @@ public final class BackupHistory {
     }
 
     public boolean hasBackup(VmName vm) {
-        return owners.findByName(vm).filter(owner -> !owner.targets().isEmpty()).isPresent();
+        return owners.findByName(vm).filter(owner -> !owner.targetDirectories().isEmpty()).isPresent();
     }
 
     private void recordScheduledBackup(VmName vm, String directory) {
@@ -126,11 +126,11 @@ public final class BackupHistory {
      */
     public synchronized Optional<BackupContext> contextFor(
             VmSpec spec, String directory, BackupOptions options) {
-        var target = parent(directory);
+        var target = targetOf(directory);
         boolean isScheduled = options.series().equals(BackupOptions.DAILY.series());
         var recordedNames =
                 scheduledBackups.getOrDefault(spec.name(), new ArrayDeque<>()).stream()
-                        .filter(path -> isScheduled && parent(path).equals(target))
+                        .filter(path -> isScheduled && targetOf(path).equals(target))
                         .map(path -> path.substring(path.lastIndexOf('/') + 1))
                         .toList();
         var previousBackups =
@@ -147,7 +147,7 @@ public final class BackupHistory {
                                 previousBackups));
     }
 
-    private static String parent(String directory) {
+    private static String targetOf(String directory) {
         return String.valueOf(Path.of(directory).normalize().getParent());
     }
 

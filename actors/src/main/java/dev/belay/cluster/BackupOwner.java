@@ -15,15 +15,15 @@ import java.util.Optional;
  * reuses the old disks, or is the same libvirt domain.
  *
  * @param vmIds the IDs of all VMs that have had this identity, oldest first
- * @param targets the directories in which the VM's backups were stored
- * @param backups the disk names in each backup, keyed by the backup's directory name
+ * @param targetDirectories the directories in which the VM's backups were stored
+ * @param diskNamesByBackup the disk names in each backup, keyed by the backup's directory name
  */
 public record BackupOwner(
         VmSpec spec,
         List<String> vmIds,
         Optional<Instant> deletedAt,
-        List<String> targets,
-        Map<String, List<String>> backups,
+        List<String> targetDirectories,
+        Map<String, List<String>> diskNamesByBackup,
         List<SnapshotRecord> snapshots) {
     public VmName vm() {
         return spec.name();
@@ -37,9 +37,9 @@ public record BackupOwner(
      * Returns the disks that were added to the VM after the given backup. The result is empty if
      * the journal does not record that backup.
      */
-    public List<String> disksNotIn(String directory) {
+    public List<String> disksNotIn(String backupName) {
         var currentDisks = BackupSources.diskNames(spec);
-        var savedDisks = backups.getOrDefault(directory, currentDisks);
+        var savedDisks = diskNamesByBackup.getOrDefault(backupName, currentDisks);
         return currentDisks.stream().filter(disk -> !savedDisks.contains(disk)).toList();
     }
 }

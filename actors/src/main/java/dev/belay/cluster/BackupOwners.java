@@ -22,50 +22,50 @@ import java.util.TreeSet;
  */
 public final class BackupOwners {
     /** For each name, all VMs that have ever used it, oldest first. */
-    private final Map<VmName, List<Generation>> byName = new HashMap<>();
+    private final Map<VmName, List<VmRecord>> byName = new HashMap<>();
 
-    private final Map<String, Generation> byId = new HashMap<>();
+    private final Map<String, VmRecord> byId = new HashMap<>();
 
     /**
      * Backup schedules are keyed by VM name. This map holds the VM for which each schedule was last
      * configured or run.
      */
-    private final Map<VmName, Generation> scheduleOwners = new HashMap<>();
+    private final Map<VmName, VmRecord> scheduledVms = new HashMap<>();
 
     /** One VM from its creation to its deletion. */
-    private static final class Generation {
+    private static final class VmRecord {
         final String id;
         VmSpec spec;
-        Identity identity = new Identity();
+        OwnerState ownerState = new OwnerState();
         Optional<VmEvent.VmDeleted> deletion = Optional.empty();
 
-        Generation(String id, VmSpec spec) {
+        VmRecord(String id, VmSpec spec) {
             this.id = id;
             this.spec = spec;
         }
     }
 
     /** The state shared by all generations of an owner. */
-    private static final class Identity {
-        final Set<String> targets = new TreeSet<>();
-        final Map<String, List<String>> backups = new HashMap<>();
+    private static final class OwnerState {
+        final Set<String> targetDirectories = new TreeSet<>();
+        final Map<String, List<String>> diskNamesByBackup = new HashMap<>();
         List<SnapshotRecord> snapshots = List.of();
     }
 
-    synchronized void create(String id, VmSpec spec) {
-        var generation = new Generation(id, spec);
-        var source = BackupSources.restoredFrom(spec).map(BackupOwners::baseName);
+    synchronized void onVmCreated(String id, VmSpec spec) {
+        var vm = new VmRecord(id, spec);
+        var restoredBackupName = BackupSources.restoredFrom(spec).map(BackupOwners::baseName);
         var domain = spec.adopted().map(AdoptedDomain::uuid);
-        for (var predecessor : generationsNamed(spec.name())) {
-            if (source.filter(predecessor.identity.backups::containsKey).isPresent()
+        for (var predecessor : vmsNamed(spec.name())) {
+            if (restoredBackupName.filter(predecessor.ownerState.diskNamesByBackup::containsKey).isPresent()
                     || (domain.isPresent()
                             && domain.equals(
                                     predecessor.spec.adopted().map(AdoptedDomain::uuid)))) {
-                generation.identity = predecessor.identity;
+                vm.ownerState = predecessor.ownerState;
             }
         }
-        byName.computeIfAbsent(spec.name(), _ -> new ArrayList<>()).add(generation);
-        byId.put(id, generation);
+        byName.computeIfAbsent(spec.name(), _ -> new ArrayList<>()).add(vm);
+        byId.put(id, vm);
     }
 
     /**
@@ -74,60 +74,60 @@ public final class BackupOwners {
      * @param spec the VM's specification after the event
      */
     synchronized void apply(VmSpec spec, VmEvent event) {
-        var vm = generationsNamed(spec.name()).getLast();
+        var vm = vmsNamed(spec.name()).getLast();
         vm.spec = spec;
         if (event instanceof VmEvent.VmDeleted deleted) {
             vm.deletion = Optional.of(deleted);
-        } else if (event instanceof VmEvent.DisksInherited(_, var disks, var sourceVm)
-                && sourceVm.isEmpty()) {
-            generationsNamed(spec.name()).stream()
+        } else if (event instanceof VmEvent.DisksInherited(_, var disks, var renamedFrom)
+                && renamedFrom.isEmpty()) {
+            vmsNamed(spec.name()).stream()
                     .filter(predecessor ->
                             predecessor.deletion.orElse(null)
                                             instanceof VmEvent.VmDeleted(_, var lastEpoch)
                                     && !disks.lastEpoch().isAfter(lastEpoch))
                     .findFirst()
-                    .ifPresent(predecessor -> vm.identity = predecessor.identity);
+                    .ifPresent(predecessor -> vm.ownerState = predecessor.ownerState);
         }
     }
 
     synchronized void apply(BackupPlanEvent event) {
         switch (event) {
             case BackupPlanEvent.BackupsPlanned(_, var name, _) ->
-                    latestGeneration(name).ifPresent(vm -> scheduleOwners.put(name, vm));
+                    latestVm(name).ifPresent(vm -> scheduledVms.put(name, vm));
             case BackupPlanEvent.BackupTried(_, var name, var attempt) ->
-                    latestGeneration(name)
+                    latestVm(name)
                             .filter(_ -> attempt.directory().isPresent())
-                            .ifPresent(vm -> scheduleOwners.put(name, vm));
+                            .ifPresent(vm -> scheduledVms.put(name, vm));
             case BackupPlanEvent.BackupStored(_, var name, var backup) ->
-                    latestGeneration(name)
+                    latestVm(name)
                             .ifPresent(vm -> {
-                                add(vm, backup.directory());
-                                backup.removed().forEach(vm.identity.backups::remove);
+                                addBackup(vm, backup.directory());
+                                backup.prunedBackups().forEach(vm.ownerState.diskNamesByBackup::remove);
                             });
             case BackupPlanEvent.SnapshotEvent snapshotEvent ->
-                    findGeneration(snapshotEvent.snapshot().vmId())
-                            .ifPresent(vm -> add(vm, snapshotEvent.snapshot()));
+                    findVm(snapshotEvent.snapshot().vmId())
+                            .ifPresent(vm -> addSnapshot(vm, snapshotEvent.snapshot()));
             case BackupPlanEvent.BackupRemoved(_, _, var id, var name, var directory) ->
-                    findGeneration(id).ifPresent(vm -> remove(vm.identity, name, directory));
+                    findVm(id).ifPresent(vm -> removeBackup(vm.ownerState, name, directory));
         }
     }
 
-    private static void add(Generation vm, String directory) {
-        vm.identity.targets.add(String.valueOf(Path.of(directory).normalize().getParent()));
-        vm.identity.backups.putIfAbsent(baseName(directory), BackupSources.diskNames(vm.spec));
+    private static void addBackup(VmRecord vm, String directory) {
+        vm.ownerState.targetDirectories.add(String.valueOf(Path.of(directory).normalize().getParent()));
+        vm.ownerState.diskNamesByBackup.putIfAbsent(baseName(directory), BackupSources.diskNames(vm.spec));
     }
 
-    private static void add(Generation vm, SnapshotRecord snapshot) {
-        vm.identity.snapshots = snapshot.appliedTo(vm.identity.snapshots);
+    private static void addSnapshot(VmRecord vm, SnapshotRecord snapshot) {
+        vm.ownerState.snapshots = snapshot.mergeInto(vm.ownerState.snapshots);
         if (!snapshot.directory().isEmpty()) {
-            add(vm, snapshot.directory());
+            addBackup(vm, snapshot.directory());
         }
     }
 
-    private static void remove(Identity identity, String name, String directory) {
-        identity.backups.remove(baseName(directory));
-        identity.snapshots =
-                identity.snapshots.stream()
+    private static void removeBackup(OwnerState ownerState, String name, String directory) {
+        ownerState.diskNamesByBackup.remove(baseName(directory));
+        ownerState.snapshots =
+                ownerState.snapshots.stream()
                         .filter(snapshot -> !snapshot.isReplacedBy(name, directory))
                         .toList();
     }
@@ -136,19 +136,19 @@ public final class BackupOwners {
      * Returns the owner for the most recent VM with the given name, even if that VM was deleted.
      */
     public synchronized Optional<BackupOwner> findByName(VmName name) {
-        return latestGeneration(name).map(this::toOwner);
+        return latestVm(name).map(this::toOwner);
     }
 
     public synchronized Optional<BackupOwner> findById(String vmId) {
-        return findGeneration(vmId).map(this::toOwner);
+        return findVm(vmId).map(this::toOwner);
     }
 
     /** Returns the owners that have backups or snapshots, even if their VMs were deleted. */
     public synchronized List<BackupOwner> ownersWithBackups() {
-        var owners = new HashMap<Identity, BackupOwner>();
+        var owners = new HashMap<OwnerState, BackupOwner>();
         for (var vm : byId.values()) {
-            if (!vm.identity.backups.isEmpty() || !vm.identity.snapshots.isEmpty()) {
-                owners.computeIfAbsent(vm.identity, _ -> toOwner(vm));
+            if (!vm.ownerState.diskNamesByBackup.isEmpty() || !vm.ownerState.snapshots.isEmpty()) {
+                owners.computeIfAbsent(vm.ownerState, _ -> toOwner(vm));
             }
         }
         return List.copyOf(owners.values());
@@ -158,7 +158,7 @@ public final class BackupOwners {
     public synchronized Map<SnapshotRecord, VmName> pendingSnapshots() {
         var pending = new HashMap<SnapshotRecord, VmName>();
         for (var vm : byId.values()) {
-            vm.identity.snapshots.stream()
+            vm.ownerState.snapshots.stream()
                     .filter(SnapshotRecord::pending)
                     .forEach(snapshot -> pending.put(snapshot, vm.spec.name()));
         }
@@ -169,36 +169,36 @@ public final class BackupOwners {
      * Returns whether the results of the backup schedule belong to an unrelated, deleted VM of the
      * same name.
      */
-    public synchronized boolean hasInheritedSchedule(VmName name) {
-        var scheduleOwner = scheduleOwners.get(name);
-        return scheduleOwner != null
-                && !scheduleOwner.identity.equals(generationsNamed(name).getLast().identity);
+    public synchronized boolean isScheduleLeftByUnrelatedVm(VmName name) {
+        var scheduledVm = scheduledVms.get(name);
+        return scheduledVm != null
+                && !scheduledVm.ownerState.equals(vmsNamed(name).getLast().ownerState);
     }
 
-    private BackupOwner toOwner(Generation vm) {
-        var identity = vm.identity;
-        var generations =
-                generationsNamed(vm.spec.name()).stream()
-                        .filter(generation -> generation.identity.equals(identity))
+    private BackupOwner toOwner(VmRecord vm) {
+        var ownerState = vm.ownerState;
+        var ownerVms =
+                vmsNamed(vm.spec.name()).stream()
+                        .filter(candidate -> candidate.ownerState.equals(ownerState))
                         .toList();
         return new BackupOwner(
-                generations.getLast().spec,
-                generations.stream().map(generation -> generation.id).toList(),
-                generations.getLast().deletion.map(VmEvent.VmDeleted::at),
-                List.copyOf(identity.targets),
-                Map.copyOf(identity.backups),
-                identity.snapshots);
+                ownerVms.getLast().spec,
+                ownerVms.stream().map(candidate -> candidate.id).toList(),
+                ownerVms.getLast().deletion.map(VmEvent.VmDeleted::at),
+                List.copyOf(ownerState.targetDirectories),
+                Map.copyOf(ownerState.diskNamesByBackup),
+                ownerState.snapshots);
     }
 
-    private List<Generation> generationsNamed(VmName name) {
+    private List<VmRecord> vmsNamed(VmName name) {
         return byName.getOrDefault(name, List.of());
     }
 
-    private Optional<Generation> latestGeneration(VmName name) {
-        return generationsNamed(name).reversed().stream().findFirst();
+    private Optional<VmRecord> latestVm(VmName name) {
+        return vmsNamed(name).reversed().stream().findFirst();
     }
 
-    private Optional<Generation> findGeneration(String vmId) {
+    private Optional<VmRecord> findVm(String vmId) {
         return Optional.ofNullable(byId.get(vmId));
     }
 

@@ -21,12 +21,12 @@ import dev.belay.decision.vm.placement.FailoverCapacity;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.placement.VmPriority;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.TimeMark;
@@ -80,7 +80,7 @@ public final class ClusterModel implements AutoCloseable {
 
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
-    private final Map<VmName, Present> vmsWithStartOrder = new ConcurrentHashMap<>();
+    private final Map<VmName, Present> vmsWithStartDependencies = new ConcurrentHashMap<>();
 
     /** The start times of recently started VMs. */
     private final Map<VmName, Instant> bootingVms = new ConcurrentHashMap<>();
@@ -99,7 +99,7 @@ public final class ClusterModel implements AutoCloseable {
 
     private volatile Map<Accounts.Token, ValidityPeriod> tokenLifetimes = Map.of();
 
-    private volatile Set<ServerName> reachable = Set.of();
+    private volatile Set<ServerName> directlyReachableNodes = Set.of();
 
     private final AtomicLong changeCount = new AtomicLong();
 
@@ -120,7 +120,7 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     public void start() {
-        unsubscribe = feed.onAppend(appendSignal::release);
+        unsubscribe = feed.addAppendListener(appendSignal::release);
         readerThread.start();
     }
 
@@ -176,22 +176,22 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     private void applyEntry(JournalFeed.Entry entry) {
-        var id = entry.persistenceId().substring(entry.persistenceId().indexOf('|') + 1);
+        var entityName = entry.persistenceId().substring(entry.persistenceId().indexOf('|') + 1);
         try {
             backupHistory.apply(entry);
             switch (entry.event()) {
                 case VmEvent event -> {
-                    var name = new VmName(id);
+                    var name = new VmName(entityName);
                     if (event instanceof VmEvent.VmStarted) {
-                        recordBoot(name, event.at());
+                        markBooting(name, event.at());
                     }
                     var before = vm(name);
                     var after = VmEventHandler.apply(before, event);
                     storeVm(name, after);
-                    backupHistory.apply(before, event, after);
+                    backupHistory.applyVmTransition(before, event, after);
                 }
                 case ServerEvent event -> {
-                    var name = new ServerName(id);
+                    var name = new ServerName(entityName);
                     servers.put(
                             name,
                             ServerEventApplier.apply(
@@ -241,7 +241,7 @@ public final class ClusterModel implements AutoCloseable {
      * Marks a VM as booting. The wall clock serves only to distinguish a recent start from a
      * replayed event.
      */
-    private void recordBoot(VmName name, Instant at) {
+    private void markBooting(VmName name, Instant at) {
         if (at.plus(StartOrder.BOOT_TIME).isAfter(Instant.now())) {
             bootingVms.put(name, at);
             CompletableFuture.delayedExecutor(
@@ -256,10 +256,10 @@ public final class ClusterModel implements AutoCloseable {
     private void storeVm(VmName name, VmState state) {
         vms.put(name, state);
         updateIndex(
-                vmsWithStartOrder,
+                vmsWithStartDependencies,
                 name,
                 state,
-                state instanceof Present present && !present.spec().after().isEmpty());
+                state instanceof Present present && !present.spec().startAfter().isEmpty());
         updateIndex(existingVms, name, state, true);
         updateIndex(activeVms, name, state, !VmPendingActions.isIdle(state));
         updateIndex(
@@ -284,8 +284,8 @@ public final class ClusterModel implements AutoCloseable {
      * that is being replayed.
      */
     private void startDisarmCountdown(ClusterEvent event) {
-        if (event instanceof ClusterEvent.ClusterDisarmed(_, var disarmNumber, var disarmPeriod)
-                && !reachable.isEmpty()) {
+        if (event instanceof ClusterEvent.FailoverDisarmed(_, var disarmNumber, var disarmPeriod)
+                && !directlyReachableNodes.isEmpty()) {
             disarmCountdown.start(disarmNumber, disarmPeriod.duration());
         }
     }
@@ -299,7 +299,7 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /** Returns whether all journal events up to the offset have been applied. */
-    public boolean hasRead(long offset) {
+    public boolean hasReadUpTo(long offset) {
         return lastReadOffset >= offset;
     }
 
@@ -315,8 +315,8 @@ public final class ClusterModel implements AutoCloseable {
         respondingNodes.forEach(name ->
                 newRespondingSince.put(name, respondingSince.getOrDefault(name, TimeMark.now())));
         respondingSince = Map.copyOf(newRespondingSince);
-        if (!reachable.equals(reachableNodes)) {
-            reachable = Set.copyOf(reachableNodes);
+        if (!directlyReachableNodes.equals(reachableNodes)) {
+            directlyReachableNodes = Set.copyOf(reachableNodes);
             changeCount.incrementAndGet();
         }
     }
@@ -332,12 +332,12 @@ public final class ClusterModel implements AutoCloseable {
      * Returns the peers to which the given node's direct link is down in at least one direction.
      * Other nodes still reach both the node and these peers.
      */
-    public List<ServerName> cutOffFrom(ServerName name) {
+    public List<ServerName> peersCutOffFrom(ServerName name) {
         return brokenLinks.getOrDefault(name, List.of());
     }
 
     public boolean isReachable(ServerName name) {
-        return reachable.contains(name);
+        return directlyReachableNodes.contains(name);
     }
 
     /**
@@ -347,7 +347,7 @@ public final class ClusterModel implements AutoCloseable {
     public boolean hostsOnlyUnreachablePairs(ServerName name) {
         return !respondingSince.containsKey(name)
                 && server(name)
-                        .flatMap(ServerState::live)
+                        .flatMap(ServerState::asLive)
                         .filter(live ->
                                 UnreachablePairs.hostsOnlyUnreachablePairs(
                                         live, this::vm, this::isPairMemberUnreachable))
@@ -358,7 +358,7 @@ public final class ClusterModel implements AutoCloseable {
      * Returns whether a lockstep pair member may still be running on an unresponsive server. If the
      * server has a newer incarnation (generation number), the member has certainly terminated.
      */
-    private boolean isPairMemberUnreachable(RunRight member) {
+    private boolean isPairMemberUnreachable(ReplicaId member) {
         var firstResponse = respondingSince.get(member.server());
         boolean responding =
                 firstResponse != null && firstResponse.isOlderThan(RECONNECT_GRACE_PERIOD);
@@ -369,13 +369,13 @@ public final class ClusterModel implements AutoCloseable {
 
     /** Returns whether the server is live and any VM is permitted to run there. */
     public boolean mayBeRunningVms(ServerName name) {
-        return server(name).flatMap(ServerState::live).isPresent()
+        return server(name).flatMap(ServerState::asLive).isPresent()
                 && activeVms.values().stream()
                         .flatMap(vm ->
                                 Stream.concat(
-                                        RunRights.current(vm).stream(),
-                                        RunRights.secondary(vm).stream()))
-                        .anyMatch(runRight -> runRight.server().equals(name));
+                                        ReplicaIds.current(vm).stream(),
+                                        ReplicaIds.secondary(vm).stream()))
+                        .anyMatch(replicaId -> replicaId.server().equals(name));
     }
 
     /** Returns a live view of the existing VMs, sorted by name. */
@@ -415,12 +415,12 @@ public final class ClusterModel implements AutoCloseable {
         return singletons.state(singleton);
     }
 
-    public List<Concern> expiringTokens(Instant now) {
+    public List<Concern> tokenExpiryConcerns(Instant now) {
         return tokenLifetimes.entrySet().stream()
-                .flatMap(token ->
-                        token
+                .flatMap(entry ->
+                        entry
                                 .getValue()
-                                .tokenConcern(token.getKey().credential().name(), now)
+                                .tokenExpiryConcern(entry.getKey().credential().name(), now)
                                 .stream())
                 .toList();
     }
@@ -433,8 +433,8 @@ public final class ClusterModel implements AutoCloseable {
     public ClusterState cluster() {
         return cluster
                         instanceof
-                        ClusterState.Disarmed(var disarmNumber, var disarmPeriod, var leaseTerms)
-                ? new ClusterState.Disarmed(
+                        ClusterState.FailoverDisabled(var disarmNumber, var disarmPeriod, var leaseTerms)
+                ? new ClusterState.FailoverDisabled(
                         disarmNumber,
                         disarmCountdown.toLocalClock(disarmNumber, disarmPeriod),
                         leaseTerms)
@@ -476,8 +476,8 @@ public final class ClusterModel implements AutoCloseable {
                                 .flatMap(vm -> VmPriority.memoryClaim(vm, disarmPeriod).stream())
                                 .toList());
         var dependencies =
-                vmsWithStartOrder.values().stream()
-                        .flatMap(vm -> vm.spec().after().stream())
+                vmsWithStartDependencies.values().stream()
+                        .flatMap(vm -> vm.spec().startAfter().stream())
                         .collect(toSet());
         return StartOrder.withRelatedVms(
                 baseView, activeVms.values(), bootingVms::containsKey, dependencies);
@@ -495,7 +495,7 @@ public final class ClusterModel implements AutoCloseable {
                 && cached.view().disarmPeriod().equals(view.disarmPeriod())) {
             return cached.view();
         }
-        var viewWithShortages = view.with(FailoverCapacity.shortages(view, activeVms.values()));
+        var viewWithShortages = view.withShortages(FailoverCapacity.shortages(view, activeVms.values()));
         cachedDisplayView = new CachedView(currentChangeCount, viewWithShortages);
         return viewWithShortages;
     }
@@ -544,9 +544,9 @@ public final class ClusterModel implements AutoCloseable {
                 freeMiB,
                 state.server().memoryMiB(),
                 state.maintenance(),
-                ServerState.live(state).flatMap(ServerState.Live::qemu),
-                ServerState.live(state).map(ServerState.Live::components).orElse(List.of()),
-                ServerState.live(state)
+                ServerState.asLive(state).flatMap(ServerState.Live::qemu),
+                ServerState.asLive(state).map(ServerState.Live::components).orElse(List.of()),
+                ServerState.asLive(state)
                         .map(ServerState.Live::missingPrerequisites)
                         .orElse(Map.of()));
     }

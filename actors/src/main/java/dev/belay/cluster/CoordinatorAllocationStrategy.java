@@ -27,9 +27,9 @@ public final class CoordinatorAllocationStrategy
      *
      * @param servers the servers that the entity manages, if any. For a VM's entity, the VM's
      *     primary server comes first
-     * @param settled whether the entity has no pending action and may therefore be relocated
+     * @param idle whether the entity has no pending action and may therefore be relocated
      */
-    public record EntityInfo(List<ServerName> servers, boolean settled) {
+    public record EntityInfo(List<ServerName> servers, boolean idle) {
         public EntityInfo {
             servers = List.copyOf(servers);
         }
@@ -38,7 +38,7 @@ public final class CoordinatorAllocationStrategy
     private static final IndexedSeq<String> NO_SHARDS =
             CollectionConverters.asScala(List.<String>of()).toIndexedSeq();
 
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final Function<String, EntityInfo> entityLookup;
 
     /**
@@ -47,8 +47,8 @@ public final class CoordinatorAllocationStrategy
      * @param entityLookup looks up an entity by shard ID, which equals the entity ID
      */
     public CoordinatorAllocationStrategy(
-            NodeDirectory directory, Function<String, EntityInfo> entityLookup) {
-        this.directory = directory;
+            NodeDirectory nodeDirectory, Function<String, EntityInfo> entityLookup) {
+        this.nodeDirectory = nodeDirectory;
         this.entityLookup = entityLookup;
     }
 
@@ -81,7 +81,7 @@ public final class CoordinatorAllocationStrategy
                                 .mapToInt(candidate -> cost(candidate, entity))
                                 .min()
                                 .orElse(0);
-                if (entity.settled() && cost(region, entity) > lowestCost) {
+                if (entity.idle() && cost(region, entity) > lowestCost) {
                     return Futures.successful(Set.of(shard));
                 }
             }
@@ -94,7 +94,7 @@ public final class CoordinatorAllocationStrategy
      * 2 on the VM's secondary server, and 3 on the first of the entity's servers.
      */
     private int cost(ActorRef region, EntityInfo entity) {
-        var node = host(region).flatMap(directory::nodeAt).orElseGet(directory::selfNode);
+        var node = host(region).flatMap(nodeDirectory::nodeAt).orElseGet(nodeDirectory::selfNode);
         int index = entity.servers().indexOf(node.name());
         if (index >= 0) {
             return index == 0 ? 3 : 2;

@@ -17,16 +17,16 @@ public final class DisarmCountdown {
     /**
      * The time left in a disarm period.
      *
-     * @param number the sequence number of the period, or 0 if no countdown has started
+     * @param periodNumber the sequence number of the period, or 0 if no countdown has started
      */
-    public record Remaining(long number, Duration duration) {}
+    public record Remaining(long periodNumber, Duration duration) {}
 
     /** Clock differences up to this size are too small to matter in the displayed end time. */
     private static final Duration CLOCK_TOLERANCE = Duration.ofSeconds(2);
 
-    private final InstantSource clock;
-    private final LongSupplier nanoClock;
-    private long currentDisarmNumber;
+    private final InstantSource wallClock;
+    private final LongSupplier monotonicNanos;
+    private long currentPeriodNumber;
     private long deadlineNanos;
     private Optional<DisarmPeriod> adjustedPeriod = Optional.empty();
 
@@ -37,42 +37,42 @@ public final class DisarmCountdown {
     /**
      * Creates a countdown.
      *
-     * @param clock the wall clock, used only for display
-     * @param nanoClock a monotonic clock
+     * @param wallClock the wall clock, used only for display
+     * @param monotonicNanos a monotonic clock
      */
-    DisarmCountdown(InstantSource clock, LongSupplier nanoClock) {
-        this.clock = clock;
-        this.nanoClock = nanoClock;
+    DisarmCountdown(InstantSource wallClock, LongSupplier monotonicNanos) {
+        this.wallClock = wallClock;
+        this.monotonicNanos = monotonicNanos;
     }
 
     /**
      * Starts counting down the given duration, unless this period or a later period is already
      * being counted.
      */
-    public synchronized void start(long disarmNumber, Duration duration) {
-        if (disarmNumber > currentDisarmNumber) {
-            currentDisarmNumber = disarmNumber;
+    public synchronized void start(long periodNumber, Duration duration) {
+        if (periodNumber > currentPeriodNumber) {
+            currentPeriodNumber = periodNumber;
             adjustedPeriod = Optional.empty();
-            deadlineNanos = nanoClock.getAsLong() + duration.toNanos();
+            deadlineNanos = monotonicNanos.getAsLong() + duration.toNanos();
         }
     }
 
     public synchronized Remaining remaining() {
         var duration =
                 Duration.ofNanos(
-                        currentDisarmNumber == 0 ? 0 : deadlineNanos - nanoClock.getAsLong());
-        return new Remaining(currentDisarmNumber, duration.isNegative() ? Duration.ZERO : duration);
+                        currentPeriodNumber == 0 ? 0 : deadlineNanos - monotonicNanos.getAsLong());
+        return new Remaining(currentPeriodNumber, duration.isNegative() ? Duration.ZERO : duration);
     }
 
     /**
      * Converts the period to this node's clock, which may differ from the clock of the node that
      * stored it. The result is stable unless a clock jumps.
      */
-    synchronized DisarmPeriod toLocalClock(long disarmNumber, DisarmPeriod storedPeriod) {
-        if (currentDisarmNumber != disarmNumber) {
+    synchronized DisarmPeriod toLocalClock(long periodNumber, DisarmPeriod storedPeriod) {
+        if (currentPeriodNumber != periodNumber) {
             return storedPeriod;
         }
-        var endsAt = clock.instant().plus(remaining().duration());
+        var endsAt = wallClock.instant().plus(remaining().duration());
         var period = adjustedPeriod.orElse(storedPeriod);
         if (Duration.between(period.until(), endsAt).abs().compareTo(CLOCK_TOLERANCE) > 0) {
             var startedAt = endsAt.minus(storedPeriod.duration()).truncatedTo(ChronoUnit.SECONDS);
@@ -91,9 +91,9 @@ public final class DisarmCountdown {
      * Returns the time left in the given disarm period, or empty if this process is not counting it
      * down.
      */
-    public Optional<Duration> remainingTime(long disarmNumber) {
+    public Optional<Duration> remainingTime(long periodNumber) {
         var remaining = remaining();
-        return remaining.number() == disarmNumber
+        return remaining.periodNumber() == periodNumber
                 ? Optional.of(remaining.duration())
                 : Optional.empty();
     }

@@ -32,5 +32,5 @@ public interface JournalFeed {
      *
      * @return an action that unregisters the listener
      */
-    Runnable onAppend(Runnable listener);
+    Runnable addAppendListener(Runnable listener);
 }

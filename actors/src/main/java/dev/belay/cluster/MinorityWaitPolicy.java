@@ -18,7 +18,7 @@ final class MinorityWaitPolicy {
      * Checks happen only while nodes are unreachable. A gap longer than this duration therefore
      * means that the previous partition has healed.
      */
-    private static final Duration RESET_AFTER = Duration.ofSeconds(2);
+    private static final Duration MAX_GAP_BETWEEN_CHECKS = Duration.ofSeconds(2);
 
     private @Nullable Duration lastCheckedAt;
     private @Nullable Duration quorumSince;
@@ -26,25 +26,25 @@ final class MinorityWaitPolicy {
     /**
      * Returns whether this side should keep waiting.
      *
-     * @param hasMajority whether this side has a majority of the voters in the Pekko cluster
-     * @param hasQuorum whether this node's journal has a quorum
+     * @param hasPekkoMajority whether this side has a majority of the voters in the Pekko cluster
+     * @param hasRaftQuorum whether this node's journal has a quorum
      * @param now the time on a monotonic clock
      */
-    boolean shouldWait(boolean hasMajority, boolean hasVms, boolean hasQuorum, Duration now) {
-        if (hasMajority || !hasQuorum || isNewPartition(now)) {
+    boolean shouldWait(boolean hasPekkoMajority, boolean hasVms, boolean hasRaftQuorum, Duration now) {
+        if (hasPekkoMajority || !hasRaftQuorum || isNewPartition(now)) {
             quorumSince = null;
         }
         lastCheckedAt = now;
-        if (quorumSince == null && !hasMajority && hasQuorum) {
+        if (quorumSince == null && !hasPekkoMajority && hasRaftQuorum) {
             quorumSince = now;
         }
         boolean timedOut =
                 quorumSince != null
                         && now.minus(quorumSince).compareTo(ServerLiveness.REJOIN_TIMEOUT) > 0;
-        return !hasMajority && hasVms && !timedOut;
+        return !hasPekkoMajority && hasVms && !timedOut;
     }
 
     private boolean isNewPartition(Duration now) {
-        return lastCheckedAt == null || now.minus(lastCheckedAt).compareTo(RESET_AFTER) > 0;
+        return lastCheckedAt == null || now.minus(lastCheckedAt).compareTo(MAX_GAP_BETWEEN_CHECKS) > 0;
     }
 }

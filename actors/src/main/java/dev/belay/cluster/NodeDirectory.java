@@ -30,10 +30,10 @@ public final class NodeDirectory {
 
     public NodeDirectory(ServerName self, List<Node> nodes) {
         this.self = self;
-        this.nodes = validate(self, nodes);
+        this.nodes = validatedCopy(self, nodes);
     }
 
-    private static List<Node> validate(ServerName self, List<Node> nodes) {
+    private static List<Node> validatedCopy(ServerName self, List<Node> nodes) {
         if (nodes.stream().noneMatch(node -> node.name().equals(self))) {
             throw new IllegalArgumentException(
                     "belay.cluster.nodes must include this node, '%s', but only lists %s"
@@ -51,7 +51,7 @@ public final class NodeDirectory {
 
     /** Replaces the list after nodes have joined or left. */
     public void update(List<Node> newNodes) {
-        nodes = validate(self, newNodes);
+        nodes = validatedCopy(self, newNodes);
     }
 
     public ServerName self() {
@@ -79,7 +79,7 @@ public final class NodeDirectory {
     }
 
     /** Returns the voting nodes that are unreachable. The local node always counts as reachable. */
-    public List<ServerName> missingVoters(Predicate<ServerName> isReachable) {
+    public List<ServerName> unreachableVoters(Predicate<ServerName> isReachable) {
         return nodes.stream()
                 .filter(Node::voter)
                 .map(Node::name)

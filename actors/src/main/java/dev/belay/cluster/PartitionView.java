@@ -24,11 +24,11 @@ import scala.jdk.javaapi.CollectionConverters;
 public final class PartitionView {
     private final UniqueAddress self;
     private final Set<UniqueAddress> members;
-    private final boolean isMajority;
+    private final boolean isLocalSideMajority;
     private final Set<UniqueAddress> localSide;
 
     /** For each unreachable node, the nodes that cannot reach it. */
-    private final Map<UniqueAddress, Set<UniqueAddress>> observersByUnreachable = new HashMap<>();
+    private final Map<UniqueAddress, Set<UniqueAddress>> observersByUnreachableNode = new HashMap<>();
 
     public PartitionView(
             UniqueAddress self,
@@ -39,15 +39,15 @@ public final class PartitionView {
         this.members = Set.copyOf(members);
         CollectionConverters.asJava(reachability.observersGroupedByUnreachable())
                 .forEach((subject, observers) ->
-                        observersByUnreachable.put(
+                        observersByUnreachableNode.put(
                                 subject, CollectionConverters.asJava(observers)));
         localSide = members.stream().filter(this::isOnLocalSide).collect(toUnmodifiableSet());
-        isMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
+        isLocalSideMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 
     /** Returns whether the local side has a majority of the voters. */
-    boolean isMajority() {
-        return isMajority;
+    boolean isLocalSideMajority() {
+        return isLocalSideMajority;
     }
 
     /** Returns this node and the members that it reaches. */
@@ -62,13 +62,13 @@ public final class PartitionView {
      *     agreement of all remaining members. A broken link prevents that agreement, so one end of
      *     each broken link must be downed too
      */
-    boolean shouldKeep(UniqueAddress node, boolean isDowningOtherNode) {
+    boolean shouldSpareFromDowning(UniqueAddress node, boolean isDowningOtherNode) {
         return isReachedByMajoritySide(node)
                 && !(isDowningOtherNode && hasHigherAddressOnBrokenLink(node));
     }
 
     public boolean isReachedByMajoritySide(UniqueAddress node) {
-        return isMajority
+        return isLocalSideMajority
                 && localSide.stream()
                         .filter(member -> !member.equals(node))
                         .anyMatch(member -> !cannotReach(member, node));
@@ -85,6 +85,6 @@ public final class PartitionView {
     }
 
     private boolean cannotReach(UniqueAddress observer, UniqueAddress subject) {
-        return observersByUnreachable.getOrDefault(subject, Set.of()).contains(observer);
+        return observersByUnreachableNode.getOrDefault(subject, Set.of()).contains(observer);
     }
 }

@@ -2,9 +2,9 @@ package dev.belay.cluster;
 
 import static java.util.stream.Collectors.toSet;
 
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
@@ -19,7 +19,7 @@ import org.apache.pekko.actor.setup.Setup;
  * processes are alive (safety.md 14).
  */
 public final class PartitionWorkload extends Setup {
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
     private final BooleanSupplier hasQuorum;
 
@@ -29,8 +29,8 @@ public final class PartitionWorkload extends Setup {
      * @param hasQuorum reports whether this node's journal has a quorum
      */
     public PartitionWorkload(
-            NodeDirectory directory, ClusterModel model, BooleanSupplier hasQuorum) {
-        this.directory = directory;
+            NodeDirectory nodeDirectory, ClusterModel model, BooleanSupplier hasQuorum) {
+        this.nodeDirectory = nodeDirectory;
         this.model = model;
         this.hasQuorum = hasQuorum;
     }
@@ -43,15 +43,15 @@ public final class PartitionWorkload extends Setup {
         var servers =
                 side.stream()
                         .flatMap(member -> member.getHost().stream())
-                        .flatMap(host -> directory.nodeAt(host).stream())
+                        .flatMap(host -> nodeDirectory.nodeAt(host).stream())
                         .map(NodeDirectory.Node::name)
                         .collect(toSet());
         return model.activeVms().values().stream()
-                .flatMap(PartitionWorkload::runRights)
-                .anyMatch(runRight -> servers.contains(runRight.server()));
+                .flatMap(PartitionWorkload::replicaIds)
+                .anyMatch(replicaId -> servers.contains(replicaId.server()));
     }
 
-    private static Stream<RunRight> runRights(VmState vm) {
-        return Stream.concat(RunRights.current(vm).stream(), RunRights.secondary(vm).stream());
+    private static Stream<ReplicaId> replicaIds(VmState vm) {
+        return Stream.concat(ReplicaIds.current(vm).stream(), ReplicaIds.secondary(vm).stream());
     }
 }

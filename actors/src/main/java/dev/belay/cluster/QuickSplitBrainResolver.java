@@ -66,7 +66,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
      * member. If the member is this node, it leaves the cluster as if Pekko remoting had reported a
      * quarantine.
      */
-    public static void onRemoved(ActorSystem system, long uid) {
+    public static void onMemberRemoved(ActorSystem system, long uid) {
         var self = Cluster.get(system).selfUniqueAddress();
         if (self.longUid() == uid) {
             var node = new org.apache.pekko.remote.UniqueAddress(self.address(), uid);
@@ -81,9 +81,9 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         private final ReconnectingServers reconnectingServers =
                 context().system().settings().setup().get(ReconnectingServers.class).orElseThrow();
         private final MinorityWaitPolicy waitPolicy = new MinorityWaitPolicy();
-        private boolean wasKeepingNodes;
-        private boolean downingSelf;
-        private boolean wasWaiting;
+        private boolean wasSparingNodes;
+        private boolean downedSelfAfterQuarantine;
+        private boolean wasWaitingInMinority;
         private boolean wasPostponing;
 
         Resolver(FiniteDuration stableAfter, DowningStrategy strategy) {
@@ -132,26 +132,26 @@ public final class QuickSplitBrainResolver extends DowningProvider {
          */
         @Override
         public Set<UniqueAddress> actOnDecision(DowningStrategy.Decision decision) {
-            if (downingSelf) {
+            if (downedSelfAfterQuarantine) {
                 return noNodes();
             }
             boolean mustWait = shouldWaitInMinority(decision);
-            if (mustWait && !wasWaiting) {
+            if (mustWait && !wasWaitingInMinority) {
                 log().warning(
                                 "quorum lost; not downing any node because VMs are on this side of the partition");
             }
-            wasWaiting = mustWait;
+            wasWaitingInMinority = mustWait;
             var downedNodes =
-                    mustWait || shouldPostpone(decision)
+                    mustWait || shouldPostponeForReconnect(decision)
                             ? noNodes()
                             : downUnlessReachable(decision);
-            downingSelf =
+            downedSelfAfterQuarantine =
                     decision == DowningStrategy.DownSelfQuarantinedByRemote$.MODULE$
                             && downedNodes.contains(selfUniqueAddress());
             return downedNodes;
         }
 
-        private boolean shouldPostpone(DowningStrategy.Decision decision) {
+        private boolean shouldPostponeForReconnect(DowningStrategy.Decision decision) {
             var reconnectingNodes =
                     CollectionConverters.asJava(strategy().unreachable()).stream()
                             .map(UniqueAddress::address)
@@ -170,7 +170,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         private boolean isReconnecting(Address node) {
             var now = Duration.ofNanos(System.nanoTime());
             return node.getHost()
-                    .filter(host -> reconnectingServers.contains(host, now))
+                    .filter(host -> reconnectingServers.isInGracePeriod(host, now))
                     .isPresent();
         }
 
@@ -183,14 +183,14 @@ public final class QuickSplitBrainResolver extends DowningProvider {
             if (nodes.isEmpty()) {
                 return noNodes();
             }
-            boolean keepAll = nodes.stream().allMatch(node -> shouldKeep(node, decision));
-            if (keepAll && !wasKeepingNodes) {
+            boolean spareAll = nodes.stream().allMatch(node -> shouldSpare(node, decision));
+            if (spareAll && !wasSparingNodes) {
                 log().warning(
                                 "not downing {}: still reachable from some nodes",
                                 nodes.stream().map(UniqueAddress::address).toList());
             }
-            wasKeepingNodes = keepAll;
-            return keepAll ? noNodes() : super.actOnDecision(decision);
+            wasSparingNodes = spareAll;
+            return spareAll ? noNodes() : super.actOnDecision(decision);
         }
 
         private static Set<UniqueAddress> noNodes() {
@@ -212,7 +212,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                             .map(UniqueAddress::address)
                             .collect(Collectors.toSet());
             return waitPolicy.shouldWait(
-                    partition.isMajority(),
+                    partition.isLocalSideMajority(),
                     partitionWorkload.filter(workload -> workload.hasVmsOn(localSide)).isPresent(),
                     partitionWorkload.filter(PartitionWorkload::hasQuorum).isPresent(),
                     Duration.ofNanos(System.nanoTime()));
@@ -243,7 +243,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
          * Returns whether the given node is kept because this side still reaches it (see {@link
          * PartitionView}). No node is kept if the decision downs this whole side.
          */
-        private boolean shouldKeep(UniqueAddress node, DowningStrategy.Decision decision) {
+        private boolean shouldSpare(UniqueAddress node, DowningStrategy.Decision decision) {
             if (!decision.isIndirectlyConnected()
                     && decision != DowningStrategy.DownUnreachable$.MODULE$) {
                 return false;
@@ -255,7 +255,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
                                     .flatMap(java.util.Set::stream)
                                     .anyMatch(candidate ->
                                             !partition.isReachedByMajoritySide(candidate));
-            return partition.shouldKeep(node, isDowningOtherNode);
+            return partition.shouldSpareFromDowning(node, isDowningOtherNode);
         }
 
         /**
@@ -276,7 +276,7 @@ public final class QuickSplitBrainResolver extends DowningProvider {
 
         @Override
         public void down(UniqueAddress node, DowningStrategy.Decision decision) {
-            if (shouldKeep(node, decision)) {
+            if (shouldSpare(node, decision)) {
                 log().info("not downing {}: still reachable from some nodes", node.address());
                 return;
             }

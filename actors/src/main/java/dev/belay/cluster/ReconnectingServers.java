@@ -67,7 +67,7 @@ public final class ReconnectingServers extends Setup {
                                 previous.runId(), previous.isUnresponsive(), Optional.empty()));
     }
 
-    synchronized boolean contains(String address, Duration now) {
+    synchronized boolean isInGracePeriod(String address, Duration now) {
         return Optional.ofNullable(byAddress.get(address))
                 .flatMap(ProbeState::reconnectedAt)
                 .filter(reconnectedAt ->

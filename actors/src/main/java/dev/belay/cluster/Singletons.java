@@ -79,7 +79,7 @@ public final class Singletons {
                     ImageStateMachine::decide,
                     ImageStateMachine::apply,
                     images -> images.all().size() + " images");
-    public static final Singleton<DrillPlanInput, DrillPlanEvent, DrillPlan> DRILLS =
+    public static final Singleton<DrillPlanInput, DrillPlanEvent, DrillPlan> DRILL_PLAN =
             new Singleton<>(
                     SHARED_REGION,
                     "drills",
@@ -87,7 +87,7 @@ public final class Singletons {
                     DrillPlan.EMPTY,
                     DrillPlanStateMachine::decide,
                     DrillPlanStateMachine::apply);
-    public static final Singleton<BackupPlanInput, BackupPlanEvent, BackupPlans> BACKUPS =
+    public static final Singleton<BackupPlanInput, BackupPlanEvent, BackupPlans> BACKUP_PLANS =
             new Singleton<>(
                     SHARED_REGION,
                     "backups",
@@ -120,8 +120,8 @@ public final class Singletons {
                     ACCOUNTS,
                     ENCRYPTION,
                     IMAGES,
-                    DRILLS,
-                    BACKUPS,
+                    DRILL_PLAN,
+                    BACKUP_PLANS,
                     BACKUP_LOCKS,
                     REVOKED_SESSIONS);
 
@@ -145,7 +145,7 @@ public final class Singletons {
         if (singleton.eventType().isInstance(event)) {
             states.put(
                     singleton.id(),
-                    singleton.apply().apply(state(singleton), singleton.eventType().cast(event)));
+                    singleton.eventHandler().apply(state(singleton), singleton.eventType().cast(event)));
         }
     }
 }

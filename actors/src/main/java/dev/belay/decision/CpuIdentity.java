@@ -94,12 +94,12 @@ public record CpuIdentity(
      * empty if any server supports no level. It is also empty if any server has a configured CPU
      * model, because that setting takes precedence.
      *
-     * @param servers an element is empty if that server has not reported yet
+     * @param serverReports an element is empty if that server has not reported yet
      */
-    public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> servers) {
+    public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> serverReports) {
         var common = CpuLevel.V3;
-        for (var server : servers) {
-            var cpu = parse(server.map(QemuInfo::cpu).orElse(DEFAULT_MODEL));
+        for (var report : serverReports) {
+            var cpu = parse(report.map(QemuInfo::cpu).orElse(DEFAULT_MODEL));
             // Every server built since 2011 supports x86-64-v2.
             var level = cpu.hostFeatureHash.isEmpty() ? Optional.of(CpuLevel.V2) : cpu.level;
             if (level.isEmpty() || !cpu.model.equals(DEFAULT_MODEL)) {
@@ -107,7 +107,7 @@ public record CpuIdentity(
             }
             common = level.get().compareTo(common) < 0 ? level.get() : common;
         }
-        return Optional.of(common).filter(_ -> !servers.isEmpty());
+        return Optional.of(common).filter(_ -> !serverReports.isEmpty());
     }
 
     public static CpuIdentity parse(String text) {
@@ -136,33 +136,33 @@ public record CpuIdentity(
                                 ? ""
                                 : "; missing " + String.join(" ", missingFeatures))
                         + (tscKhz == 0 ? "" : "; TSC " + tscKhz + " kHz")
-                        + level.map(cpuLevel -> "; level " + cpuLevel.text()).orElse("")
+                        + level.map(cpuLevel -> "; level " + cpuLevel.specName()).orElse("")
                         + (hostFeatureHash.isEmpty() ? "" : "; host " + hostFeatureHash)
                         + (flags.isEmpty() ? "" : "; flags " + String.join(" ", flags))
                         + (scalesTsc ? "; TSC scaling" : "");
     }
 
     /**
-     * Works like {@link #differenceFrom(CpuIdentity, ServerName)}, but uses the VM's own CPU model
+     * Works like {@link #incompatibilityWith(CpuIdentity, ServerName)}, but uses the VM's own CPU model
      * instead of the servers' configured models. Individual features are not checked here, because
      * a server refuses the VM if it lacks a feature.
      */
-    public Optional<String> differenceFrom(CpuIdentity other, ServerName otherServer, String cpu) {
-        if (CpuLevel.fromName(cpu).filter(this::isBelowLevel).isPresent()) {
-            return Optional.of("does not support the VM's CPU level " + cpu);
+    public Optional<String> incompatibilityWith(CpuIdentity other, ServerName otherServer, String vmCpuModel) {
+        if (CpuLevel.fromName(vmCpuModel).filter(this::isKnownToLackLevel).isPresent()) {
+            return Optional.of("does not support the VM's CPU level " + vmCpuModel);
         }
-        if (List.of("host", "max").contains(cpu)
+        if (List.of("host", "max").contains(vmCpuModel)
                 && !hostFeatureHash.equals(other.hostFeatureHash)) {
             return Optional.of(
                     "has other CPU features than %s, and cpu: %s requires identical CPUs (use cpu: auto)"
-                            .formatted(otherServer, cpu));
+                            .formatted(otherServer, vmCpuModel));
         }
-        return new CpuIdentity(cpu, vendor, List.of(), tscKhz)
-                .differenceFrom(
-                        new CpuIdentity(cpu, other.vendor, List.of(), other.tscKhz), otherServer);
+        return new CpuIdentity(vmCpuModel, vendor, List.of(), tscKhz)
+                .incompatibilityWith(
+                        new CpuIdentity(vmCpuModel, other.vendor, List.of(), other.tscKhz), otherServer);
     }
 
-    private boolean isBelowLevel(CpuLevel needed) {
+    private boolean isKnownToLackLevel(CpuLevel needed) {
         return !hostFeatureHash.isEmpty()
                 && level.filter(supported -> supported.compareTo(needed) >= 0).isEmpty();
     }
@@ -171,7 +171,7 @@ public record CpuIdentity(
      * Returns why a guest cannot move from the other server's CPU to this CPU. The text omits its
      * subject, as in "has CPU vendor ...".
      */
-    public Optional<String> differenceFrom(CpuIdentity other, ServerName otherServer) {
+    public Optional<String> incompatibilityWith(CpuIdentity other, ServerName otherServer) {
         boolean areVendorsKnown = !vendor.isEmpty() && !other.vendor.isEmpty();
         if (areVendorsKnown && !vendor.equals(other.vendor)) {
             return Optional.of(

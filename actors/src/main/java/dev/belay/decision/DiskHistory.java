@@ -83,13 +83,13 @@ public record DiskHistory(
                 Optional.empty());
     }
 
-    public DiskHistory withDisks(List<String> newNames, List<OrphanedDisks> orphaned) {
+    public DiskHistory withNewAndOrphanedDisks(List<String> newNames, List<OrphanedDisks> orphaned) {
         return new DiskHistory(
                 predecessorEpoch, hasRun, inheritedEpochs, newNames, orphaned, inheritance);
     }
 
     /** Takes over disks that an earlier VM with the same name left behind. */
-    public DiskHistory inheriting(OrphanedDisks disks) {
+    public DiskHistory withInheritedDisks(OrphanedDisks disks) {
         var stillOrphaned =
                 orphanedDisks.stream().filter(orphaned -> !orphaned.equals(disks)).toList();
         return new DiskHistory(
@@ -97,7 +97,7 @@ public record DiskHistory(
     }
 
     /** Takes over disks that a VM with another name left behind. */
-    public DiskHistory inheritingFrom(VmName vm, OrphanedDisks disks) {
+    public DiskHistory withDisksInheritedFrom(VmName vm, OrphanedDisks disks) {
         return new DiskHistory(
                 predecessorEpoch,
                 true,
@@ -108,7 +108,7 @@ public record DiskHistory(
     }
 
     /** Returns whether a disk copy that was created in the given epoch belongs to this VM. */
-    public boolean owns(Epoch creationEpoch) {
+    public boolean ownsDisksOfEpoch(Epoch creationEpoch) {
         return creationEpoch.isAfter(predecessorEpoch)
                 || inheritedEpochs.stream().anyMatch(range -> range.contains(creationEpoch));
     }
@@ -131,7 +131,7 @@ public record DiskHistory(
                                 hasRun
                                                 && !newDiskNames.contains(disk.name())
                                                 && disk.kind() == DiskKind.MIRRORED
-                                                && (disk.sizeMiB() > 0 || disk.isFlash())
+                                                && (disk.sizeMiB() > 0 || disk.isUefiVariableStore())
                                         ? disk.withoutPath()
                                         : disk)
                         .toList());

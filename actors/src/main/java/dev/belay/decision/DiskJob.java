@@ -1,6 +1,6 @@
 package dev.belay.decision;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Locale;
@@ -11,7 +11,7 @@ import java.util.Locale;
  * @param replica identifies the server and VM process whose disk copy the job reads
  * @param since the start time. It keeps a late report about an earlier job from matching this job
  */
-public record DiskJob(Kind kind, @WireName("copy") RunRight replica, Instant since) {
+public record DiskJob(Kind kind, @WireName("copy") ReplicaId replica, Instant since) {
     public enum Kind {
         BACKUP,
         SNAPSHOT,

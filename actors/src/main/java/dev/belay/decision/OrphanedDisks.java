@@ -33,7 +33,7 @@ public record OrphanedDisks(
     }
 
     /** Returns whether a disk copy that was created in the given epoch belongs to these disks. */
-    public boolean includes(Epoch epoch) {
+    public boolean includesEpoch(Epoch epoch) {
         return epochs.stream().anyMatch(range -> range.contains(epoch));
     }
 

@@ -19,8 +19,8 @@ public final class QemuVersions {
     }
 
     /** Returns whether the versions differ at most in the patch level. */
-    public static boolean isSameSeries(String version, String other) {
-        return series(version).equals(series(other));
+    public static boolean isSameMinorVersion(String version, String other) {
+        return majorAndMinor(version).equals(majorAndMinor(other));
     }
 
     /**
@@ -31,10 +31,10 @@ public final class QemuVersions {
     public static boolean canMigrate(String from, String to, String cpu) {
         return from.equals(to)
                 || (isNewer(to, from)
-                        && (isSameSeries(from, to) || !cpu.matches("(host|max)(,.*)?")));
+                        && (isSameMinorVersion(from, to) || !cpu.matches("(host|max)(,.*)?")));
     }
 
-    private static String series(String version) {
+    private static String majorAndMinor(String version) {
         return version.replaceFirst("\\.\\d+$", "");
     }
 

@@ -10,7 +10,7 @@ import java.util.function.Function;
  *
  * @param region the entity's sharding region. Like {@code id}, it must not change once released
  * @param id the entity's name, and the second part of its persistence ID
- * @param summary formats a state for logging
+ * @param summarizer formats a state for logging
  * @param <I> the input type
  * @param <E> the event type
  * @param <S> the state type
@@ -21,16 +21,16 @@ public record Singleton<I, E, S>(
         Class<E> eventType,
         S emptyState,
         Rules<I, E, S> rules,
-        BiFunction<S, E, S> apply,
-        Function<S, String> summary) {
+        BiFunction<S, E, S> eventHandler,
+        Function<S, String> summarizer) {
     public Singleton(
             String region,
             String id,
             Class<E> eventType,
             S emptyState,
             Rules<I, E, S> rules,
-            BiFunction<S, E, S> apply) {
-        this(region, id, eventType, emptyState, rules, apply, String::valueOf);
+            BiFunction<S, E, S> eventHandler) {
+        this(region, id, eventType, emptyState, rules, eventHandler, String::valueOf);
     }
 
     /** A pure decision function. */

@@ -4,7 +4,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.CdromSpec;
@@ -18,7 +18,7 @@ import java.util.List;
  * A side effect that a VM's entity (its event-sourced actor) requests. Every action must be
  * idempotent, because it is resent until its reply arrives as a {@link VmInput}.
  *
- * <p>A {@link RunRight} identifies a replica, which is the VM's process on one server. Each new
+ * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server. Each new
  * replica gets the next {@link Epoch}. The primary replica may be paired with a lockstep secondary
  * (a live copy of the guest) or a mirror (a copy of only the disks).
  */
@@ -37,20 +37,20 @@ public sealed interface VmAction {
 
     /** A command for the server that holds the run right. */
     sealed interface ReplicaCommand extends VmAction {
-        RunRight runRight();
+        ReplicaId replicaId();
     }
 
     /** A status query. The server inspects the replica before it replies. */
     sealed interface ReplicaQuery extends ReplicaCommand {}
 
     record StartReplica(
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             VmSpec spec,
             @WireName("past") DiskHistory diskHistory)
             implements ReplicaCommand {}
 
     /** Terminates this replica and all older replicas of the VM. */
-    record StopReplica(@WireName("right") RunRight runRight, boolean kill)
+    record StopReplica(@WireName("right") ReplicaId replicaId, boolean kill)
             implements ReplicaCommand {}
 
     /**
@@ -59,13 +59,13 @@ public sealed interface VmAction {
      * @param level the VM's current protection level, which may have changed since the replica
      *     started
      */
-    record CheckRunning(@WireName("right") RunRight runRight, ProtectionLevel level)
+    record CheckRunning(@WireName("right") ReplicaId replicaId, ProtectionLevel level)
             implements ReplicaQuery {}
 
     /**
      * Asks whether the guest still has a problem. The reply is {@link VmInput.GuestHealthReported}.
      */
-    record CheckGuestHealth(@WireName("right") RunRight runRight) implements ReplicaQuery {}
+    record CheckGuestHealth(@WireName("right") ReplicaId replicaId) implements ReplicaQuery {}
 
     /**
      * Asks whether a job is still running. If it is not, the reply is {@link
@@ -73,7 +73,7 @@ public sealed interface VmAction {
      */
     record CheckDiskJob(DiskJob job) implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return job.replica();
         }
     }
@@ -84,7 +84,7 @@ public sealed interface VmAction {
      * running even if its server's lease expires (safety.md 14).
      */
     record CheckRunningInLockstep(
-            @WireName("right") RunRight runRight, @WireName("partner") RunRight peer)
+            @WireName("right") ReplicaId replicaId, @WireName("partner") ReplicaId peer)
             implements ReplicaQuery {}
 
     /**
@@ -92,14 +92,14 @@ public sealed interface VmAction {
      * VmInput.SecondaryReady}.
      */
     record PrepareSecondary(
-            RunRight secondary,
-            RunRight primary,
+            ReplicaId secondary,
+            ReplicaId primary,
             PairPurpose purpose,
             VmSpec spec,
             @WireName("past") DiskHistory diskHistory)
             implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return secondary;
         }
     }
@@ -108,9 +108,9 @@ public sealed interface VmAction {
      * Asks the secondary to confirm the sync after the primary has reported completion. The reply
      * is {@link VmInput.SyncConfirmed}, sent as soon as the secondary is in sync.
      */
-    record AwaitSync(RunRight secondary, RunRight primary) implements ReplicaCommand {
+    record AwaitSync(ReplicaId secondary, ReplicaId primary) implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return secondary;
         }
     }
@@ -119,10 +119,10 @@ public sealed interface VmAction {
      * Instructs the primary to sync to the secondary. The reply is {@link VmInput.SyncCompleted} or
      * {@link VmInput.SyncFailed}.
      */
-    record StartSync(RunRight primary, RunRight secondary, @WireName("at") PairAddress address)
+    record StartSync(ReplicaId primary, ReplicaId secondary, @WireName("at") PairAddress address)
             implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return primary;
         }
     }
@@ -131,9 +131,9 @@ public sealed interface VmAction {
      * Instructs the winner to continue alone after its pair has split. The reply is {@link
      * VmInput.SoloDone}.
      */
-    record GoSolo(RunRight winner, RunRight loser) implements ReplicaCommand {
+    record GoSolo(ReplicaId winner, ReplicaId loser) implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return winner;
         }
     }
@@ -142,10 +142,10 @@ public sealed interface VmAction {
      * Instructs the primary to continue on its mirror's disks, because its local disks are
      * outdated.
      */
-    record BorrowDisks(RunRight primary, @WireName("holder") RunRight mirror)
+    record BorrowDisks(ReplicaId primary, @WireName("holder") ReplicaId mirror)
             implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return primary;
         }
     }
@@ -154,7 +154,7 @@ public sealed interface VmAction {
      * Inserts these ISOs into the guest's CD drives. The guest must be running on a single server.
      * There is no reply.
      */
-    record SetIsos(@WireName("right") RunRight runRight, List<CdromSpec> drives)
+    record SetIsos(@WireName("right") ReplicaId replicaId, List<CdromSpec> drives)
             implements ReplicaCommand {
         public SetIsos {
             drives = List.copyOf(drives);
@@ -168,10 +168,10 @@ public sealed interface VmAction {
      * @param userRequested see {@link VmInput.HandOver}
      */
     record ForceCheckpoint(
-            RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested)
+            ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
             implements ReplicaCommand {
         @Override
-        public RunRight runRight() {
+        public ReplicaId replicaId() {
             return primary;
         }
     }
@@ -180,7 +180,7 @@ public sealed interface VmAction {
      * Enlarges the replica's disks, which must not have a second copy at that time. The reply is
      * {@link VmInput.DisksGrown}.
      */
-    record GrowDisks(@WireName("right") RunRight runRight, List<DiskSpec> disks)
+    record GrowDisks(@WireName("right") ReplicaId replicaId, List<DiskSpec> disks)
             implements ReplicaCommand {
         public GrowDisks {
             disks = List.copyOf(disks);
@@ -191,18 +191,18 @@ public sealed interface VmAction {
      * Schedules {@link VmInput.HandOver}, in case the primary's server does not send it in time.
      */
     record ScheduleHandOver(
-            Duration timeout, RunRight primary, RunRight secondary, boolean userRequested)
+            Duration timeout, ReplicaId primary, ReplicaId secondary, boolean userRequested)
             implements VmAction {}
 
     /** Schedules {@link VmInput.BackOffElapsed}. */
     record ScheduleBackOffEnd(Duration delay, Epoch epoch) implements VmAction {}
 
     /**
-     * Schedules {@link VmInput.PeerVouchExpired}. The peer has terminated, but the other replica
+     * Schedules {@link VmInput.DeadlineExtensionExpired}. The peer has terminated, but the other replica
      * may keep running until the peer's last vouch expires. The delay starts now, and covers both
      * the longest lease and the grace period for a node restart.
      */
-    record ScheduleVouchExpiry(RunRight peer) implements VmAction {}
+    record ScheduleDeadlineExtensionExpiry(ReplicaId peer) implements VmAction {}
 
     /** Schedules {@link VmInput.PriorityWaitElapsed}. */
     record SchedulePriorityTimeout(Duration timeout, Epoch epoch) implements VmAction {}
@@ -211,5 +211,5 @@ public sealed interface VmAction {
     record ScheduleSyncTimeout(Duration timeout, Epoch secondary) implements VmAction {}
 
     /** Schedules {@link VmInput.Stabilized}. */
-    record ScheduleStabilized(Duration delay, Epoch epoch) implements VmAction {}
+    record ScheduleFailureCountReset(Duration delay, Epoch epoch) implements VmAction {}
 }

@@ -3,7 +3,7 @@ package dev.belay.decision;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -16,7 +16,7 @@ import java.util.Optional;
 /**
  * An input to a VM's entity (its event-sourced actor): a user request, a notification or a timer.
  *
- * <p>A {@link RunRight} identifies a replica, which is the VM's process on one server.
+ * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server.
  * Notifications include the run right, so that stale notifications can be detected. The primary
  * replica may be paired with a lockstep secondary (a live copy of the guest) or a mirror (a copy of
  * only the disks).
@@ -37,13 +37,13 @@ public sealed interface VmInput {
      *
      * @param ownerEpoch the earlier VM's latest epoch; may be empty if only one VM left disks
      *     behind
-     * @param available the disks to choose from, which may be stored under another VM name
+     * @param diskSource the disks to choose from, which may be stored under another VM name
      */
     record CreateWithDisks(
             VmSpec spec,
             boolean start,
             @WireName("of") Optional<Epoch> ownerEpoch,
-            @WireName("left") AvailableDisks available)
+            @WireName("left") AvailableDisks diskSource)
             implements Request {}
 
     /** The remaining disks of deleted VMs that had the given name. */
@@ -120,7 +120,7 @@ public sealed interface VmInput {
      *
      * @param timings the steps of the start and their durations
      */
-    record ReplicaStarted(@WireName("right") RunRight runRight, String detail, List<Timing> timings)
+    record ReplicaStarted(@WireName("right") ReplicaId replicaId, String detail, List<Timing> timings)
             implements VmInput {
         public ReplicaStarted {
             timings = List.copyOf(timings);
@@ -134,14 +134,14 @@ public sealed interface VmInput {
      *     unchanged
      */
     record ReplicaStartFailed(
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             @WireName("why") String reason,
             @WireName("elsewhere") boolean retryElsewhere,
             boolean neverRan)
             implements VmInput {}
 
     /** The replica will never run again: it has terminated, or can no longer be started. */
-    record ReplicaGone(@WireName("right") RunRight runRight, Cause cause, String detail)
+    record ReplicaGone(@WireName("right") ReplicaId replicaId, Cause cause, String detail)
             implements VmInput {}
 
     /**
@@ -149,11 +149,11 @@ public sealed interface VmInput {
      * long as the stall lasts, and only if another server has a copy.
      */
     @WireName("DiskSilent")
-    record DiskStalled(@WireName("right") RunRight runRight, @WireName("why") String reason)
+    record DiskStalled(@WireName("right") ReplicaId replicaId, @WireName("why") String reason)
             implements VmInput {}
 
     /** The replica's disks have at least these sizes. */
-    record DisksGrown(@WireName("right") RunRight runRight, List<DiskSpec> disks)
+    record DisksGrown(@WireName("right") ReplicaId replicaId, List<DiskSpec> disks)
             implements VmInput {
         public DisksGrown {
             disks = List.copyOf(disks);
@@ -161,14 +161,14 @@ public sealed interface VmInput {
     }
 
     /** The guest's kernel panicked; the replica is paused. */
-    record GuestPanicked(@WireName("right") RunRight runRight) implements VmInput {}
+    record GuestPanicked(@WireName("right") ReplicaId replicaId) implements VmInput {}
 
     /**
      * The guest of a lockstep primary powered itself off. Its QEMU stays paused until it is
      * terminated.
      */
     @WireName("GuestSwitchedOff")
-    record LockstepGuestPoweredOff(@WireName("right") RunRight runRight) implements VmInput {}
+    record LockstepGuestPoweredOff(@WireName("right") ReplicaId replicaId) implements VmInput {}
 
     /**
      * The guest's health as observed from the host. It is only shown to users and triggers no
@@ -178,19 +178,19 @@ public sealed interface VmInput {
      */
     @WireName("TroubleSeen")
     record GuestHealthReported(
-            @WireName("right") RunRight runRight, @WireName("what") Optional<String> problem)
+            @WireName("right") ReplicaId replicaId, @WireName("what") Optional<String> problem)
             implements VmInput {}
 
     /** A disk failed; the replica is paused and the guest has not seen the error. */
     record DiskFailed(
-            @WireName("right") RunRight runRight, String disk, @WireName("why") String reason)
+            @WireName("right") ReplicaId replicaId, String disk, @WireName("why") String reason)
             implements VmInput {}
 
     /** A notification about a VM that runs on two servers or is syncing to a second server. */
     sealed interface PairNotification extends VmInput {}
 
     /** The secondary is waiting for the primary to connect. */
-    record SecondaryReady(RunRight secondary, @WireName("at") PairAddress address)
+    record SecondaryReady(ReplicaId secondary, @WireName("at") PairAddress address)
             implements PairNotification {}
 
     /**
@@ -199,7 +199,7 @@ public sealed interface VmInput {
      * @param percent the progress within this stage
      */
     @WireName("RaiseAdvanced")
-    record SyncAdvanced(RunRight primary, RunRight secondary, SyncStage stage, int percent)
+    record SyncAdvanced(ReplicaId primary, ReplicaId secondary, SyncStage stage, int percent)
             implements PairNotification {}
 
     /**
@@ -207,7 +207,7 @@ public sealed interface VmInput {
      * instructed to, even if its node process restarts.
      */
     @WireName("PairRaised")
-    record SyncCompleted(RunRight primary, RunRight secondary, List<Timing> timings)
+    record SyncCompleted(ReplicaId primary, ReplicaId secondary, List<Timing> timings)
             implements PairNotification {
         public SyncCompleted {
             timings = List.copyOf(timings);
@@ -220,13 +220,13 @@ public sealed interface VmInput {
      * restarts.
      */
     @WireName("LockstepSeen")
-    record SyncConfirmed(RunRight primary, RunRight secondary) implements PairNotification {}
+    record SyncConfirmed(ReplicaId primary, ReplicaId secondary) implements PairNotification {}
 
     /**
      * The primary is a standalone replica again, and never reached lockstep with this secondary.
      */
     @WireName("RaiseFailed")
-    record SyncFailed(RunRight primary, RunRight secondary, @WireName("why") String reason)
+    record SyncFailed(ReplicaId primary, ReplicaId secondary, @WireName("why") String reason)
             implements PairNotification {}
 
     /**
@@ -236,11 +236,11 @@ public sealed interface VmInput {
      */
     @WireName("PartnerLost")
     record PeerLost(
-            RunRight claimant, @WireName("partner") RunRight peer, @WireName("why") String reason)
+            ReplicaId claimant, @WireName("partner") ReplicaId peer, @WireName("why") String reason)
             implements PairNotification {}
 
     /** A lockstep replica's QEMU process exists, but QEMU or its disk is not responding. */
-    record ReplicaHung(@WireName("right") RunRight runRight, @WireName("why") String reason)
+    record ReplicaHung(@WireName("right") ReplicaId replicaId, @WireName("why") String reason)
             implements PairNotification {}
 
     /**
@@ -249,11 +249,11 @@ public sealed interface VmInput {
      * @param userRequested true if a user requested the switchover; false if the primary's server
      *     is being evacuated
      */
-    record HandOver(RunRight primary, RunRight secondary, @WireName("asked") boolean userRequested)
+    record HandOver(ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
             implements PairNotification {}
 
     /** The pair has split, and the winner now runs alone with its network output unblocked. */
-    record SoloDone(RunRight winner, RunRight loser, List<Timing> timings)
+    record SoloDone(ReplicaId winner, ReplicaId loser, List<Timing> timings)
             implements PairNotification {
         public SoloDone {
             timings = List.copyOf(timings);
@@ -264,10 +264,10 @@ public sealed interface VmInput {
      * The guest has been fully migrated to the lender. The lender is the mirror whose disks the
      * guest was already using. The guest is paused on the primary and never resumes there.
      */
-    record GuestSent(RunRight primary, RunRight lender) implements PairNotification {}
+    record GuestSent(ReplicaId primary, @WireName("lender") ReplicaId diskLender) implements PairNotification {}
 
     /** A server reports that it runs this replica, which may be obsolete. */
-    record ReplicaSeen(@WireName("right") RunRight runRight) implements VmInput {}
+    record ReplicaSeen(@WireName("right") ReplicaId replicaId) implements VmInput {}
 
     /**
      * The cluster has declared this incarnation (generation) of the server failed, but its replicas
@@ -289,7 +289,7 @@ public sealed interface VmInput {
      * vouch permits the other replica to keep running for a while without a lease (safety.md 14).
      */
     @WireName("Outlived")
-    record PeerVouchExpired(RunRight peer) implements VmInput {}
+    record DeadlineExtensionExpired(ReplicaId peer) implements VmInput {}
 
     /** The replica with this epoch failed, and the delay before the restart has elapsed. */
     @WireName("BackOffOver")
@@ -304,7 +304,7 @@ public sealed interface VmInput {
     record SyncTimedOut(Epoch secondary) implements VmInput {}
 
     /** Postpones planned changes to the VM until this disk job has finished. */
-    record HoldDisks(DiskJob job) implements Request {}
+    @WireName("HoldDisks") record BeginDiskJob(DiskJob job) implements Request {}
 
     @WireName("DiskJobOver")
     record DiskJobFinished(DiskJob job) implements VmInput {}

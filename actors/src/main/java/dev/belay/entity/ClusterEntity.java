@@ -1,7 +1,7 @@
 package dev.belay.entity;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterAction;
 import dev.belay.decision.cluster.ClusterEvent;
 import dev.belay.decision.cluster.ClusterInput;
@@ -48,7 +48,7 @@ public final class ClusterEntity
             implements Message {}
 
     /** A request together with the identity of the requester. */
-    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request)
+    public record AuditedRequest(@WireName("by") AuditRecord audit, Request request)
             implements Message {}
 
     /**
@@ -138,7 +138,7 @@ public final class ClusterEntity
                                 }
                             });
             case TimerFired(ClusterInput.DisarmExpired(var disarmNumber))
-                    when state instanceof ClusterState.Disarmed disarmed
+                    when state instanceof ClusterState.FailoverDisabled disarmed
                             && disarmed.disarmCount() == disarmNumber
                             && remainingDisarmTime
                                     .apply(disarmNumber)
@@ -146,7 +146,7 @@ public final class ClusterEntity
                                     .isPresent() -> {
                 // After the timer was set, this node received a countdown with more time left.
                 // Reschedule the timer.
-                dispatchPending(state);
+                dispatchPendingActions(state);
                 yield Effect().none();
             }
             case TimerFired(var input) -> process(state, input);

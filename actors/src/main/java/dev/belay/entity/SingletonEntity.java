@@ -2,7 +2,7 @@ package dev.belay.entity;
 
 import dev.belay.decision.Decision;
 import dev.belay.decision.Singleton;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.ClusterEntity.Message;
 import dev.belay.model.WireName;
 import java.time.Instant;
@@ -24,7 +24,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     public record Request<I, S>(
-            I input, @WireName("by") Optional<RequestAudited> audit, ActorRef<Reply<S>> replyTo)
+            I input, @WireName("by") Optional<AuditRecord> audit, ActorRef<Reply<S>> replyTo)
             implements Message {}
 
     private final Singleton<I, E, S> singleton;
@@ -38,8 +38,8 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
         return supervised(entityContext -> new SingletonEntity<>(entityContext, singleton));
     }
 
-    public static EntityTypeKey<Message> key(String region) {
-        return EntityTypeKey.create(Message.class, region);
+    public static EntityTypeKey<Message> key(String shardRegionName) {
+        return EntityTypeKey.create(Message.class, shardRegionName);
     }
 
     @Override
@@ -49,7 +49,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
 
     @Override
     protected S apply(S state, E event) {
-        return singleton.apply().apply(state, event);
+        return singleton.eventHandler().apply(state, event);
     }
 
     @Override
@@ -83,7 +83,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
     @SuppressWarnings("unchecked") // The cast is guarded by isInstance.
     protected String summarize(Object value) {
         return singleton.emptyState().getClass().isInstance(value)
-                ? singleton.summary().apply((S) value)
+                ? singleton.summarizer().apply((S) value)
                 : value.toString();
     }
 }

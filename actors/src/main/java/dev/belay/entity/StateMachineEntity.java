@@ -1,7 +1,7 @@
 package dev.belay.entity;
 
 import dev.belay.decision.Decision;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,7 +49,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     private final String name;
 
     /** The audit record of the request being processed, or empty for internal input. */
-    private Optional<RequestAudited> currentAudit = Optional.empty();
+    private Optional<AuditRecord> currentAudit = Optional.empty();
 
     protected StateMachineEntity(EntityContext<M> entityContext, String entityType, String id) {
         super(PersistenceId.of(entityType, id), backoffStrategy());
@@ -125,7 +125,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     @Override
     public final EventHandler<S, Object> eventHandler() {
         return (state, event) ->
-                event instanceof RequestAudited ? state : apply(state, castEvent(event));
+                event instanceof AuditRecord ? state : apply(state, castEvent(event));
     }
 
     @SuppressWarnings(
@@ -148,7 +148,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
                             context.getLog().info("{} recovered -> {}", name, summarize(state));
                             onPersisted(state);
                             onRecovered(state);
-                            dispatchPending(state);
+                            dispatchPendingActions(state);
                         })
                 .onSignal(PostStop.class, (_, _) -> onStop())
                 .onSignal(PreRestart.class, (_, _) -> onStop())
@@ -162,7 +162,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
      * @param latestSequenceNr the highest sequence number that this node has read from the journal
      *     for this entity
      */
-    protected final void replayIfBehind(long latestSequenceNr) {
+    protected final void restartIfBehind(long latestSequenceNr) {
         long localSequenceNr = lastSequenceNumber(context);
         if (latestSequenceNr > localSequenceNr) {
             throw new IllegalStateException(
@@ -171,7 +171,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
         }
     }
 
-    protected final void dispatchPending(S state) {
+    protected final void dispatchPendingActions(S state) {
         pendingActions(state).forEach(this::dispatch);
     }
 
@@ -182,7 +182,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     protected final Effect<Object, S> onBehalfOf(
-            Optional<RequestAudited> audit, Supplier<Effect<Object, S>> handler) {
+            Optional<AuditRecord> audit, Supplier<Effect<Object, S>> handler) {
         currentAudit = audit;
         try {
             return handler.get();
@@ -254,7 +254,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     /**
      * Persists the events and then dispatches the actions.
      *
-     * @param finalStep runs last once the events are persisted, even if a dispatch or callback
+     * @param logDecision runs last once the events are persisted, even if a dispatch or callback
      *     throws
      */
     private Effect<Object, S> persistAndDispatch(
@@ -262,7 +262,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
             List<A> actions,
             TimeMark startedAt,
             Consumer<S> onSuccess,
-            Runnable finalStep) {
+            Runnable logDecision) {
         EffectFactories<Object, S> effects = Effect();
         var eventsToPersist = new ArrayList<Object>(events);
         if (!events.isEmpty()) {
@@ -276,7 +276,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
                 onDispatched(actions, startedAt.elapsed());
                 onSuccess.accept(newState);
             } finally {
-                finalStep.run();
+                logDecision.run();
             }
         });
     }

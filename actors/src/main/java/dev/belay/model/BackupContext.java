@@ -7,23 +7,23 @@ import java.util.List;
  * next backup.
  *
  * @param vmId distinguishes this VM from earlier VMs with the same name
- * @param images the source files of the VM's disks. If the VM was restored from a backup, they
+ * @param sourceImages the source files of the VM's disks. If the VM was restored from a backup, they
  *     identify that backup
- * @param recorded the names of the VM's recorded backups with the same target and series, oldest
+ * @param recordedBackupNames the names of the VM's recorded backups with the same target and series, oldest
  *     first
- * @param previous the latest backup that each server wrote to the target, regardless of the VM,
+ * @param latestBackupPerServer the latest backup that each server wrote to the target, regardless of the VM,
  *     oldest first
  */
 public record BackupContext(
         String clusterId,
         String vmId,
         BackupOptions options,
-        List<String> images,
-        List<String> recorded,
-        List<StoredBackup> previous) {
+        @WireName("images") List<String> sourceImages,
+        @WireName("recorded") List<String> recordedBackupNames,
+        @WireName("previous") List<StoredBackup> latestBackupPerServer) {
     public BackupContext {
-        images = List.copyOf(images);
-        recorded = List.copyOf(recorded);
-        previous = List.copyOf(previous);
+        sourceImages = List.copyOf(sourceImages);
+        recordedBackupNames = List.copyOf(recordedBackupNames);
+        latestBackupPerServer = List.copyOf(latestBackupPerServer);
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.model;
 
 /**
- * The sequence number of a {@link RunRight}, the permission for one server to run a VM. Each new
+ * The sequence number of a {@link ReplicaId}, the permission for one server to run a VM. Each new
  * run right of a VM gets the next number, and numbers are never reused. Zero means that the VM has
  * never run.
  */

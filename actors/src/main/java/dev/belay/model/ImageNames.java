@@ -8,7 +8,7 @@ public final class ImageNames {
     private ImageNames() {}
 
     /** Returns the format, or empty if the name is ambiguous, as with {@code .img}. */
-    public static Optional<String> format(String path) {
+    public static Optional<String> inferFormat(String path) {
         if (path.startsWith("/dev/") || Stream.of(".raw", ".iso").anyMatch(path::endsWith)) {
             return Optional.of("raw");
         }

@@ -18,7 +18,7 @@ public sealed interface JournalGuard {
     }
 
     /**
-     * Accompanies the grant of a {@link RunRight}. Accepted only if {@code incarnation} is the
+     * Accompanies the grant of a {@link ReplicaId}. Accepted only if {@code incarnation} is the
      * server's latest and is neither suspect nor fenced.
      */
     record Grants(ServerName server, Incarnation incarnation) implements JournalGuard {}

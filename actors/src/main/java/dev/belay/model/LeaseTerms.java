@@ -11,11 +11,11 @@ import java.time.Duration;
  * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
  * may run.
  *
- * @param renewal the interval between renewals
+ * @param renewalInterval the interval between renewals
  * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
  *     safety allowance
  */
-public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
+public record LeaseTerms(Duration duration, @WireName("renewal") Duration renewalInterval, Duration margin) {
     /**
      * How long a lockstep replica may run without a lease, measured from when its peer last vouched
      * for it. This lets a node process restart after it has dropped out of the cluster. The period
@@ -38,7 +38,7 @@ public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
      *
      * @param leaseWait how long to wait until every lease has expired
      */
-    public static Duration vouchExpiryWait(Duration leaseWait) {
+    public static Duration maxRunTimeAfterPeerExit(Duration leaseWait) {
         return leaseWait.compareTo(NODE_RESTART_GRACE_WITH_MARGIN) > 0
                 ? leaseWait
                 : NODE_RESTART_GRACE_WITH_MARGIN;
@@ -47,6 +47,6 @@ public record LeaseTerms(Duration duration, Duration renewal, Duration margin) {
     /** Formats the terms as they appear in the configuration file. */
     public String toConfigString() {
         return "duration = %d ms, renew-interval = %d ms, margin = %d ms"
-                .formatted(duration.toMillis(), renewal.toMillis(), margin.toMillis());
+                .formatted(duration.toMillis(), renewalInterval.toMillis(), margin.toMillis());
     }
 }

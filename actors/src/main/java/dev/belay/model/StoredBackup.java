@@ -9,15 +9,15 @@ import java.util.List;
  * @param directory the backup's absolute path on that server
  * @param mountPoint the mount point of the file system that holds the backup
  * @param fileSystem the type and source of that file system, such as {@code nfs4 nas:/backup}
- * @param removed the names of the older backups that retention removed
+ * @param prunedBackups the names of the older backups that retention removed
  */
 public record StoredBackup(
         ServerName server,
         @WireName("folder") String directory,
         String mountPoint,
         String fileSystem,
-        List<String> removed) {
+        @WireName("removed") List<String> prunedBackups) {
     public StoredBackup {
-        removed = List.copyOf(removed);
+        prunedBackups = List.copyOf(prunedBackups);
     }
 }

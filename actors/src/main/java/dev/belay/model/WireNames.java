@@ -7,12 +7,12 @@ public final class WireNames {
     private WireNames() {}
 
     public static String of(Class<?> type) {
-        var pinned = type.getAnnotation(WireName.class);
-        return pinned == null ? type.getSimpleName() : pinned.value();
+        var annotation = type.getAnnotation(WireName.class);
+        return annotation == null ? type.getSimpleName() : annotation.value();
     }
 
     public static String of(RecordComponent component) {
-        var pinned = component.getAnnotation(WireName.class);
-        return pinned == null ? component.getName() : pinned.value();
+        var annotation = component.getAnnotation(WireName.class);
+        return annotation == null ? component.getName() : annotation.value();
     }
 }

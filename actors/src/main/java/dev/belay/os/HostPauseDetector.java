@@ -55,7 +55,7 @@ public final class HostPauseDetector {
                         .name("pause-watch")
                         .daemon()
                         .priority(Thread.MAX_PRIORITY)
-                        .start(() -> watch(initialSample, onPause));
+                        .start(() -> pollForPauses(initialSample, onPause));
             }
         } catch (IOException | NumberFormatException e) {
             LOG.warn(
@@ -74,7 +74,7 @@ public final class HostPauseDetector {
         return new ClockSample(bootNanosBefore, rtcSeconds, BootClock.nanos());
     }
 
-    private static void watch(ClockSample initialSample, Runnable onPause) {
+    private static void pollForPauses(ClockSample initialSample, Runnable onPause) {
         var previous = initialSample;
         while (true) {
             try {

@@ -110,23 +110,23 @@ public final class KernelSocket implements AutoCloseable {
     }
 
     /** Sets a socket option. The arguments are as for setsockopt(2). */
-    public void setOption(int level, int name, ByteBuffer value) throws IOException {
+    public void setOption(int level, int option, ByteBuffer value) throws IOException {
         KernelCall.run((arena, callState) ->
-                setOption(callState, level, name, copyToNative(arena, value)));
+                setOption(callState, level, option, copyToNative(arena, value)));
     }
 
-    private long setOption(MemorySegment callState, int level, int name, MemorySegment value)
+    private long setOption(MemorySegment callState, int level, int option, MemorySegment value)
             throws Throwable {
         return checkResult(
                 "setsockopt",
                 callState,
                 (int)
                         SETSOCKOPT.invokeExact(
-                                callState, descriptor, level, name, value, (int) value.byteSize()));
+                                callState, descriptor, level, option, value, (int) value.byteSize()));
     }
 
-    private static ByteBuffer nativeOrderBuffer(int bytes) {
-        return ByteBuffer.allocate(bytes).order(ByteOrder.nativeOrder());
+    private static ByteBuffer nativeOrderBuffer(int capacity) {
+        return ByteBuffer.allocate(capacity).order(ByteOrder.nativeOrder());
     }
 
     /** Binds the socket to an address in its family's {@code sockaddr} format. */
@@ -177,7 +177,7 @@ public final class KernelSocket implements AutoCloseable {
      */
     public void send(ByteBuffer message, int flags, ByteBuffer address) throws IOException {
         KernelCall.run((arena, callState) -> {
-            var bytes = copyToNative(arena, message);
+            var nativeMessage = copyToNative(arena, message);
             var nativeAddress =
                     address.hasRemaining() ? copyToNative(arena, address) : MemorySegment.NULL;
             return checkResult(
@@ -187,8 +187,8 @@ public final class KernelSocket implements AutoCloseable {
                             SENDTO.invokeExact(
                                     callState,
                                     descriptor,
-                                    bytes,
-                                    bytes.byteSize(),
+                                    nativeMessage,
+                                    nativeMessage.byteSize(),
                                     flags,
                                     nativeAddress,
                                     (int) nativeAddress.byteSize()));
@@ -203,13 +203,13 @@ public final class KernelSocket implements AutoCloseable {
     /** Receives a message into a buffer with native byte order. */
     public ByteBuffer receive(int maxBytes) throws IOException {
         return KernelCall.run((arena, callState) -> {
-            var bytes = arena.allocate(maxBytes, Integer.BYTES);
+            var buffer = arena.allocate(maxBytes, Integer.BYTES);
             long length;
             do {
-                length = (long) RECV.invokeExact(callState, descriptor, bytes, (long) maxBytes, 0);
+                length = (long) RECV.invokeExact(callState, descriptor, buffer, (long) maxBytes, 0);
             } while (length < 0 && KernelCall.errno(callState) == KernelCall.EINTR);
             checkResult("recv", callState, length);
-            return ByteBuffer.wrap(bytes.asSlice(0, length).toArray(ValueLayout.JAVA_BYTE))
+            return ByteBuffer.wrap(buffer.asSlice(0, length).toArray(ValueLayout.JAVA_BYTE))
                     .order(ByteOrder.nativeOrder());
         });
     }

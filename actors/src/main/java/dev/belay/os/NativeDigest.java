@@ -82,7 +82,7 @@ public final class NativeDigest extends MessageDigest {
                     (symbol, signature) ->
                             Linker.nativeLinker()
                                     .downcallHandle(symbols.findOrThrow(symbol), signature);
-            var threePointers = FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS);
+            var threePointerSignature = FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, ADDRESS);
             return Optional.of(
                     new Library(
                             lookup.apply(
@@ -90,11 +90,11 @@ public final class NativeDigest extends MessageDigest {
                                     FunctionDescriptor.of(ADDRESS, ADDRESS)),
                             lookup.apply("EVP_MD_CTX_new", FunctionDescriptor.of(ADDRESS)),
                             lookup.apply("EVP_MD_CTX_free", FunctionDescriptor.ofVoid(ADDRESS)),
-                            lookup.apply("EVP_DigestInit_ex", threePointers),
+                            lookup.apply("EVP_DigestInit_ex", threePointerSignature),
                             lookup.apply(
                                     "EVP_DigestUpdate",
                                     FunctionDescriptor.of(JAVA_INT, ADDRESS, ADDRESS, JAVA_LONG)),
-                            lookup.apply("EVP_DigestFinal_ex", threePointers)));
+                            lookup.apply("EVP_DigestFinal_ex", threePointerSignature)));
         } catch (IllegalArgumentException | IllegalCallerException | NoSuchElementException _) {
             return Optional.empty();
         }
@@ -131,10 +131,10 @@ public final class NativeDigest extends MessageDigest {
 
     @Override
     protected byte[] engineDigest() {
-        var length = buffer.asSlice(MAX_DIGEST_BYTES);
-        call(library.finish(), context, buffer, length);
+        var lengthOut = buffer.asSlice(MAX_DIGEST_BYTES);
+        call(library.finish(), context, buffer, lengthOut);
         engineReset();
-        return buffer.asSlice(0, length.get(JAVA_INT, 0)).toArray(ValueLayout.JAVA_BYTE);
+        return buffer.asSlice(0, lengthOut.get(JAVA_INT, 0)).toArray(ValueLayout.JAVA_BYTE);
     }
 
     @Override

@@ -62,7 +62,7 @@ public final class PeriodicTask implements AutoCloseable {
         try {
             Thread.sleep(initialDelay);
             while (true) {
-                runSafely();
+                runOnceAndLogFailure();
                 Thread.sleep(interval.get());
             }
         } catch (InterruptedException e) {
@@ -74,7 +74,7 @@ public final class PeriodicTask implements AutoCloseable {
      * Runs the work once and catches failures, so that the next run can retry. For example, calls
      * to Ratis (the Raft library) may throw during startup or shutdown.
      */
-    private void runSafely() throws InterruptedException {
+    private void runOnceAndLogFailure() throws InterruptedException {
         try {
             work.run();
             lastRunFailed = false;

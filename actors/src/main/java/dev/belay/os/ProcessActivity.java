@@ -20,7 +20,7 @@ final class ProcessActivity {
     }
 
     /** Reads the counters and returns how long they have been unchanged. */
-    Duration idleTime() {
+    Duration pollIdleTime() {
         var ioCounters = readIoCounters();
         // CPU time is included because the I/O counters reflect neither socket traffic nor seeks in
         // sparse files.

@@ -50,7 +50,7 @@ public final class RunningTool {
      * Waits, without a time limit, until the program has exited and all of its output has been
      * read.
      */
-    public Tool.Result finish() throws IOException, InterruptedException {
+    public Tool.Result awaitResult() throws IOException, InterruptedException {
         await(outputReadResult);
         await(messageReadResult);
         return new Tool.Result(process.waitFor(), messages.text());
@@ -60,12 +60,12 @@ public final class RunningTool {
      * Waits for the end of the output and returns the output. On timeout, it returns the output so
      * far. The timeout is needed because a child process may keep the pipe open.
      */
-    public String output(Duration timeout) {
-        awaitEndOfOutput(timeout);
+    public String awaitMessages(Duration timeout) {
+        awaitMessagePipeClosed(timeout);
         return messages.text();
     }
 
-    private boolean awaitEndOfOutput(Duration timeout) {
+    private boolean awaitMessagePipeClosed(Duration timeout) {
         return messageReadResult
                 .completeOnTimeout(false, timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
@@ -75,8 +75,8 @@ public final class RunningTool {
         String failure;
         try {
             if (process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
-                var output = awaitEndOfOutput(Duration.ofSeconds(1)) ? messages.text() : "";
-                return new Tool.Result(process.exitValue(), output);
+                var messageText = awaitMessagePipeClosed(Duration.ofSeconds(1)) ? messages.text() : "";
+                return new Tool.Result(process.exitValue(), messageText);
             }
             failure = " timed out after " + timeout.toMillis() + " ms";
         } catch (InterruptedException _) {
@@ -93,7 +93,7 @@ public final class RunningTool {
         double fraction = 0;
         long bytesAtLastUpdate = 0;
         while (!process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-            if (activity.idleTime().compareTo(stallTimeout) > 0) {
+            if (activity.pollIdleTime().compareTo(stallTimeout) > 0) {
                 return new Tool.Result(-1, stallMessage(stallTimeout));
             }
             if (messages.progressFraction() > fraction) {
@@ -101,7 +101,7 @@ public final class RunningTool {
                 bytesAtLastUpdate = activity.bytesTransferred();
             }
             listener.onProgress(
-                    new Tool.Status(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
+                    new Tool.Progress(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
             // A failing program may truncate its output, which makes the reader fail too. Report
             // the reader's error only if the program keeps running.
             if (outputReadResult.isCompletedExceptionally()
@@ -109,12 +109,12 @@ public final class RunningTool {
                 await(outputReadResult);
             }
         }
-        var output = output(EXIT_TIMEOUT);
+        var messageText = awaitMessages(EXIT_TIMEOUT);
         if (process.exitValue() == 0) {
             await(outputReadResult);
-            listener.onProgress(new Tool.Status(1, 0));
+            listener.onProgress(new Tool.Progress(1, 0));
         }
-        return new Tool.Result(process.exitValue(), output);
+        return new Tool.Result(process.exitValue(), messageText);
     }
 
     private static String stallMessage(Duration timeout) {

@@ -36,7 +36,7 @@ public final class Tool {
          * Called several times per second on the caller's thread. Throwing an exception kills the
          * program.
          */
-        void onProgress(Status status) throws IOException;
+        void onProgress(Progress progress) throws IOException;
     }
 
     /** Consumes a program's standard output as it arrives. */
@@ -51,7 +51,7 @@ public final class Tool {
      * @param fraction from 0 to 1, as last printed by {@code qemu-img -p}
      * @param bytesSinceUpdate the bytes read or written since that fraction was printed
      */
-    public record Status(double fraction, long bytesSinceUpdate) {
+    public record Progress(double fraction, long bytesSinceUpdate) {
         /**
          * Interpolates the number of bytes processed, because qemu-img reports progress only in
          * steps of one percent.
@@ -92,8 +92,8 @@ public final class Tool {
         return this;
     }
 
-    public Tool withEnvironment(Map<String, String> additions) {
-        builder.environment().putAll(additions);
+    public Tool withEnvironment(Map<String, String> variables) {
+        builder.environment().putAll(variables);
         return this;
     }
 

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 final class ToolMessages {
     private static final int MAX_CHARS = 1 << 20;
     private static final Pattern PROGRESS = Pattern.compile(" {0,4}\\((\\d{1,3}\\.\\d+)/100%\\)\r");
-    private static final int MAX_PROGRESS_CHARS = 24;
+    private static final int MAX_PROGRESS_LINE_LENGTH = 24;
 
     /** Determines what happens to output beyond {@link #MAX_CHARS}. */
     enum OverflowPolicy {
@@ -57,10 +57,10 @@ final class ToolMessages {
             text.append(character);
         }
         if (character == '\r') {
-            var progress = PROGRESS.matcher(text);
-            if (progress.find(Math.max(0, text.length() - MAX_PROGRESS_CHARS))) {
-                progressFraction = Math.min(1, Double.parseDouble(progress.group(1)) / 100);
-                text.setLength(progress.start());
+            var matcher = PROGRESS.matcher(text);
+            if (matcher.find(Math.max(0, text.length() - MAX_PROGRESS_LINE_LENGTH))) {
+                progressFraction = Math.min(1, Double.parseDouble(matcher.group(1)) / 100);
+                text.setLength(matcher.start());
             }
         }
     }

@@ -10,16 +10,16 @@ public interface BackupStore {
     /**
      * Lists the newest backups of a VM in the target directories.
      *
-     * @param vmIds the VM's IDs, separated by spaces. A VM has several IDs if it was deleted and
+     * @param spaceSeparatedVmIds the VM's IDs, separated by spaces. A VM has several IDs if it was deleted and
      *     recreated
      */
-    CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets);
+    CompletionStage<List<ListedBackup>> list(VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories);
 
     /**
      * Verifies a backup and the backups on which it depends. The returned channel reports progress,
      * and its last line contains the VM specification that is stored in the backup.
      */
-    CompletionStage<GuestChannel> verify(String directory);
+    CompletionStage<DataChannel> verify(String directory);
 
     /** Removes a backup. Its files stay for as long as later backups depend on them. */
     CompletionStage<Void> remove(String directory);

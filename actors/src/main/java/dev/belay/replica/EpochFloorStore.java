@@ -42,10 +42,10 @@ public record EpochFloorStore(Path directory) {
     }
 
     /** Stores the floor durably before returning. */
-    public void write(VmName vm, Epoch floor) {
+    public void write(VmName vm, Epoch epochFloor) {
         var path = directory.resolve(vm.value());
         try {
-            DurableFile.write(path, floor.value() + "\n");
+            DurableFile.write(path, epochFloor.value() + "\n");
         } catch (IOException e) {
             throw new UncheckedIOException(
                     "Cannot save the latest epoch of %s to %s. The VM cannot be started or stopped on this server until this is fixed"

@@ -25,7 +25,7 @@ public interface ImageStore {
     }
 
     /** Opens a complete local image for transfer to another server. */
-    CompletionStage<GuestChannel> read(ClusterImage image);
+    CompletionStage<DataChannel> read(ClusterImage image);
 
     /** Blocks until the image has been received and verified. A failure leaves no files behind. */
     void receive(ClusterImage image, InputStream bytes) throws IOException;
@@ -37,7 +37,7 @@ public interface ImageStore {
      *     needed
      * @return the images that are missing or incomplete on this server
      */
-    List<ClusterImage> reconcile(List<ClusterImage> images, Supplier<Set<String>> referencedImages)
+    List<ClusterImage> reconcile(List<ClusterImage> clusterImages, Supplier<Set<String>> referencedImages)
             throws IOException;
 
     /**

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  */
 public final class LoadHistory {
     public static final Duration SAMPLE_INTERVAL = Duration.ofSeconds(10);
-    private static final long COARSE_PERIOD_SECONDS = 300;
+    private static final long AVERAGING_PERIOD_SECONDS = 300;
     private static final int SAMPLES_PER_HOUR = 360;
     private static final int PERIODS_PER_DAY = 288;
     private static final int LOW_SPACE_PERCENT = 10;
@@ -71,7 +71,7 @@ public final class LoadHistory {
                             .filter(sample -> periodIndex(sample) == periodIndex(lastSample))
                             .toList();
             return new LoadSample(
-                    periodIndex(lastSample) * COARSE_PERIOD_SECONDS,
+                    periodIndex(lastSample) * AVERAGING_PERIOD_SECONDS,
                     samples.stream().mapToDouble(LoadSample::cpuPercent).average().orElse(0),
                     mean(samples, LoadSample::memoryBytes),
                     mean(samples, LoadSample::diskReadBytes),
@@ -83,7 +83,7 @@ public final class LoadHistory {
         }
 
         private static long periodIndex(LoadSample sample) {
-            return sample.at() / COARSE_PERIOD_SECONDS;
+            return sample.at() / AVERAGING_PERIOD_SECONDS;
         }
 
         private static long mean(List<LoadSample> samples, ToLongFunction<LoadSample> value) {
@@ -103,44 +103,44 @@ public final class LoadHistory {
 
     private Optional<Reading> lastReading = Optional.empty();
 
-    public synchronized void add(Reading current) {
+    public synchronized void add(Reading newCounters) {
         lastReading
-                .filter(previous -> current.nanos() > previous.nanos())
+                .filter(previous -> newCounters.nanos() > previous.nanos())
                 .ifPresent(previous -> {
-                    double elapsedSeconds = (current.nanos() - previous.nanos()) / 1e9;
-                    add(
+                    double elapsedSeconds = (newCounters.nanos() - previous.nanos()) / 1e9;
+                    addSample(
                             Optional.empty(),
                             previous.server(),
-                            current.server(),
+                            newCounters.server(),
                             elapsedSeconds,
-                            current);
-                    current.vms()
+                            newCounters);
+                    newCounters.vms()
                             .forEach((vm, counters) ->
                                     Optional.ofNullable(previous.vms().get(vm))
                                             .filter(oldCounters ->
                                                     oldCounters.generation()
                                                             == counters.generation())
                                             .ifPresent(oldCounters ->
-                                                    add(
+                                                    addSample(
                                                             Optional.of(vm),
                                                             oldCounters,
                                                             counters,
                                                             elapsedSeconds,
-                                                            current)));
+                                                            newCounters)));
                 });
-        lastReading = Optional.of(current);
+        lastReading = Optional.of(newCounters);
         seriesByVm
                 .values()
                 .removeIf(series ->
                         series.lastHour.getLast().at()
-                                < current.at().getEpochSecond()
-                                        - PERIODS_PER_DAY * COARSE_PERIOD_SECONDS);
+                                < newCounters.at().getEpochSecond()
+                                        - PERIODS_PER_DAY * AVERAGING_PERIOD_SECONDS);
     }
 
-    private void add(
+    private void addSample(
             Optional<VmName> key,
             Counters oldCounters,
-            Counters current,
+            Counters newCounters,
             double elapsedSeconds,
             Reading reading) {
         // A counter can decrease when a device is removed.
@@ -149,14 +149,14 @@ public final class LoadHistory {
                         Math.max(
                                 0,
                                 Math.round(
-                                        (counter.applyAsLong(current)
+                                        (counter.applyAsLong(newCounters)
                                                         - counter.applyAsLong(oldCounters))
                                                 / elapsedSeconds));
         double cpuPercent =
                 Math.clamp(
                         Math.round(
                                         1000
-                                                * (current.cpuSeconds() - oldCounters.cpuSeconds())
+                                                * (newCounters.cpuSeconds() - oldCounters.cpuSeconds())
                                                 / elapsedSeconds)
                                 / 10.0,
                         0,
@@ -167,7 +167,7 @@ public final class LoadHistory {
                         new LoadSample(
                                 reading.at().getEpochSecond(),
                                 cpuPercent,
-                                current.memoryBytes(),
+                                newCounters.memoryBytes(),
                                 rate.applyAsLong(Counters::diskReadBytes),
                                 rate.applyAsLong(Counters::diskWrittenBytes),
                                 rate.applyAsLong(Counters::receivedBytes),
@@ -191,7 +191,7 @@ public final class LoadHistory {
         long since =
                 lastReading.orElseThrow().at().getEpochSecond()
                         - (wholeDay
-                                ? PERIODS_PER_DAY * COARSE_PERIOD_SECONDS
+                                ? PERIODS_PER_DAY * AVERAGING_PERIOD_SECONDS
                                 : SAMPLES_PER_HOUR * SAMPLE_INTERVAL.toSeconds());
         return (wholeDay
                         ? Stream.concat(
@@ -202,7 +202,7 @@ public final class LoadHistory {
     }
 
     /** Returns the latest sample of the server and of each VM that runs here. */
-    public synchronized Map<Optional<VmName>, LoadSample> latest() {
+    public synchronized Map<Optional<VmName>, LoadSample> latestSamples() {
         var latest = new HashMap<Optional<VmName>, LoadSample>();
         seriesByVm.forEach((key, series) -> latest.put(key, series.lastHour.getLast()));
         latest.keySet()
@@ -212,7 +212,7 @@ public final class LoadHistory {
         return latest;
     }
 
-    public synchronized Optional<Concern> lowDiskSpaceConcern(ServerName server) {
+    public synchronized Optional<Concern> lowDiskSpaceWarning(ServerName server) {
         return lastReading
                 .filter(reading ->
                         reading.diskFreeBytes()

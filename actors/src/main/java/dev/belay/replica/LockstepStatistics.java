@@ -17,7 +17,7 @@ import java.util.Optional;
  * @param typicalPauseMillis the typical recent pause
  * @param longestPauseMillis the longest recent pause
  * @param bytesPerCheckpoint the size of recent checkpoints
- * @param delayMillis the current interval between periodic checkpoints
+ * @param checkpointIntervalMillis the current interval between periodic checkpoints
  * @param budgetMillis the upper limit for that interval
  */
 public record LockstepStatistics(
@@ -30,7 +30,7 @@ public record LockstepStatistics(
         @WireName("pauseMillis") long typicalPauseMillis,
         long longestPauseMillis,
         Optional<Long> bytesPerCheckpoint,
-        long delayMillis,
+        @WireName("delayMillis") long checkpointIntervalMillis,
         long budgetMillis) {
     public LockstepStatistics withTotals(
             long newCheckpoints, long newDivergedCheckpoints, long newTotalPausedMillis) {
@@ -44,7 +44,7 @@ public record LockstepStatistics(
                 typicalPauseMillis,
                 longestPauseMillis,
                 bytesPerCheckpoint,
-                delayMillis,
+                checkpointIntervalMillis,
                 budgetMillis);
     }
 }

@@ -4,7 +4,7 @@ import dev.belay.cluster.SelfDowned;
 import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.decision.replica.PeerSilenceDetector;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import java.time.Duration;
@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
  * Exchanges heartbeats within each pair. A pair consists of a VM's replica (process) on this server
- * and its peer on another server; a {@link RunRight} identifies each replica. If the peer's
+ * and its peer on another server; a {@link ReplicaId} identifies each replica. If the peer's
  * heartbeats stop, the local replica blocks its network output and requests permission to continue
  * alone. The first such request that is committed to the journal wins. This actor never waits for
  * disk I/O.
@@ -53,7 +53,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      * because each reply updates the deadlines in the VM's watchdogs and in the kernel's packet
      * filter.
      */
-    private static final int TICKS_PER_VOUCH_REQUEST = HEARTBEATS_PER_TIMEOUT;
+    private static final int TICKS_PER_EXTENSION_REQUEST = HEARTBEATS_PER_TIMEOUT;
 
     /**
      * The first heartbeat gets a longer timeout, because nodes can take several seconds to
@@ -77,14 +77,14 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     /**
      * Starts exchanging heartbeats for a pair.
      *
-     * @param allowSlowStart whether the first heartbeat gets the longer initial timeout. It is true
+     * @param useInitialTimeout whether the first heartbeat gets the longer initial timeout. It is true
      *     right after a sync. It is also true after a planned node restart, because the peer's node
      *     may be restarting too. It is false after an unplanned restart, because the replica may
      *     already have lost its peer
      */
-    public record StartMonitoring(ActivePair members, boolean allowSlowStart) implements Message {}
+    public record StartMonitoring(ActivePair members, boolean useInitialTimeout) implements Message {}
 
-    public record StopMonitoring(RunRight local) implements Message {}
+    public record StopMonitoring(ReplicaId local) implements Message {}
 
     public record StopMonitoringAll() implements Message {}
 
@@ -93,18 +93,18 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      *
      * @param receiving whether the sender has received a heartbeat from {@code to}
      */
-    public record Heartbeat(RunRight from, RunRight to, @WireName("hears") boolean receiving)
+    public record Heartbeat(ReplicaId from, ReplicaId to, @WireName("hears") boolean receiving)
             implements RemoteMessage {}
 
     /** Runs the callback once, as soon as each replica has received a heartbeat from its peer. */
-    public record RunWhenConnected(RunRight local, RunRight peer, Runnable onConnected)
+    public record RunWhenConnected(ReplicaId local, ReplicaId peer, Runnable onConnected)
             implements Message {}
 
     /**
      * Announces that the sender's node process is restarting while its replica keeps running. The
      * receiver applies the longer initial timeout to the next heartbeat.
      */
-    public record PeerRestarting(RunRight from, RunRight to) implements RemoteMessage {}
+    public record PeerRestarting(ReplicaId from, ReplicaId to) implements RemoteMessage {}
 
     /**
      * Asks the replica {@code to} to vouch for the replica {@code from}.
@@ -112,11 +112,11 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      * @param requestedAtNanos the send time on the sender's clock. If the request is granted, the
      *     sender's replica may run for one lease duration after this time
      */
-    public record VouchRequest(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos)
+    public record DeadlineExtensionRequest(ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements RemoteMessage {}
 
-    /** The positive reply to {@link VouchRequest}: {@code from} vouches for {@code to}. */
-    public record VouchGranted(RunRight from, RunRight to, @WireName("asked") long requestedAtNanos)
+    /** The positive reply to {@link DeadlineExtensionRequest}: {@code from} vouches for {@code to}. */
+    public record DeadlineExtensionGranted(ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements RemoteMessage {}
 
     record PrepareForRestart() implements Message {}
@@ -128,7 +128,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     /**
      * The heartbeat state of a pair.
      *
-     * @param allowSlowStart see {@link StartMonitoring}
+     * @param useInitialTimeout see {@link StartMonitoring}
      * @param receiving whether a heartbeat has arrived from the peer; until then, the peer may not
      *     be connected or in lockstep yet
      * @param peerReceiving whether the peer has acknowledged a local heartbeat
@@ -137,16 +137,16 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
      */
     private record MonitoredPair(
             ActivePair members,
-            boolean allowSlowStart,
+            boolean useInitialTimeout,
             PeerSilenceDetector detector,
             boolean receiving,
             boolean peerReceiving,
             boolean peerRestarting,
             Runnable onConnected) {
-        static MonitoredPair of(ActivePair members, boolean allowSlowStart) {
+        static MonitoredPair of(ActivePair members, boolean useInitialTimeout) {
             return new MonitoredPair(
                     members,
-                    allowSlowStart,
+                    useInitialTimeout,
                     PeerSilenceDetector.startingAt(now()),
                     false,
                     false,
@@ -160,7 +160,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
          * secondary's disks then need only an incremental resync.
          */
         Duration effectiveTimeout(Duration timeout) {
-            if (allowSlowStart && !receiving) {
+            if (useInitialTimeout && !receiving) {
                 return timeout.multipliedBy(INITIAL_TIMEOUT_FACTOR);
             }
             return members.isPrimary()
@@ -168,7 +168,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                     : timeout.plus(timeout.dividedBy(HEARTBEATS_PER_TIMEOUT));
         }
 
-        boolean hasPeer(RunRight peer) {
+        boolean hasPeer(ReplicaId peer) {
             return members.peer().equals(peer);
         }
 
@@ -183,7 +183,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         MonitoredPair withHeartbeat(boolean acknowledged) {
             return new MonitoredPair(
                     members,
-                    allowSlowStart,
+                    useInitialTimeout,
                     receiving ? detector.onHeartbeat(now()) : PeerSilenceDetector.startingAt(now()),
                     true,
                     peerReceiving || acknowledged,
@@ -202,10 +202,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                     onConnected);
         }
 
-        MonitoredPair with(PeerSilenceDetector replacement) {
+        MonitoredPair withDetector(PeerSilenceDetector replacement) {
             return new MonitoredPair(
                     members,
-                    allowSlowStart,
+                    useInitialTimeout,
                     replacement,
                     receiving,
                     peerReceiving,
@@ -213,10 +213,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                     onConnected);
         }
 
-        MonitoredPair with(Runnable replacement) {
+        MonitoredPair withCallback(Runnable replacement) {
             return new MonitoredPair(
                     members,
-                    allowSlowStart,
+                    useInitialTimeout,
                     detector,
                     receiving,
                     peerReceiving,
@@ -232,7 +232,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     private final PairOperations pairOperations;
     private final BiConsumer<ServerName, RemoteMessage> sendToServer;
     private final Consumer<ReplicaEvent> peerLostListener;
-    private final Map<RunRight, MonitoredPair> pairs = new HashMap<>();
+    private final Map<ReplicaId, MonitoredPair> pairs = new HashMap<>();
     private int tickCount;
 
     /**
@@ -289,8 +289,8 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
-            case StartMonitoring(var members, var allowSlowStart) ->
-                    startMonitoring(members, allowSlowStart);
+            case StartMonitoring(var members, var useInitialTimeout) ->
+                    startMonitoring(members, useInitialTimeout);
             case StopMonitoring(var local) -> pairs.remove(local);
             case StopMonitoringAll() -> pairs.clear();
             case Heartbeat(var from, var to, var receiving) ->
@@ -302,20 +302,20 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                             local,
                             (_, pair) ->
                                     pair.hasPeer(peer)
-                                            ? runCallbackIfConnected(pair.with(onConnected))
+                                            ? runCallbackIfConnected(pair.withCallback(onConnected))
                                             : pair);
             case PeerRestarting(var from, var to) ->
                     pairs.computeIfPresent(
                             to, (_, pair) -> pair.hasPeer(from) ? pair.withPeerRestarting() : pair);
-            case VouchRequest(var from, var to, var requestedAtNanos) -> {
+            case DeadlineExtensionRequest(var from, var to, var requestedAtNanos) -> {
                 if (isCurrentIncarnation(to) && pairOperations.vouchesFor(to, from)) {
                     sendToServer.accept(
-                            from.server(), new VouchGranted(to, from, requestedAtNanos));
+                            from.server(), new DeadlineExtensionGranted(to, from, requestedAtNanos));
                 }
             }
-            case VouchGranted(var from, var to, var requestedAtNanos) -> {
+            case DeadlineExtensionGranted(var from, var to, var requestedAtNanos) -> {
                 if (isCurrentIncarnation(to)) {
-                    pairOperations.extendByPeer(
+                    pairOperations.onVouchedByPeer(
                             to, from, leaseRenewer.deadlineFor(requestedAtNanos));
                 }
             }
@@ -330,7 +330,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
                 pairs.clear();
             }
             case ReportPeerLost(var event) -> {
-                var pair = pairs.get(event.runRight());
+                var pair = pairs.get(event.replicaId());
                 if (pair != null && pair.hasPeer(event.peer())) {
                     peerLostListener.accept(event);
                 }
@@ -343,18 +343,18 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         return this;
     }
 
-    private boolean isCurrentIncarnation(RunRight runRight) {
-        return leaseRenewer.heldIncarnation().equals(runRight.incarnation());
+    private boolean isCurrentIncarnation(ReplicaId replicaId) {
+        return leaseRenewer.heldIncarnation().equals(replicaId.incarnation());
     }
 
     private void send(MonitoredPair pair, RemoteMessage message) {
         sendToServer.accept(pair.members().peer().server(), message);
     }
 
-    private void startMonitoring(ActivePair members, boolean allowSlowStart) {
+    private void startMonitoring(ActivePair members, boolean useInitialTimeout) {
         var existing = pairs.get(members.local());
         if (existing == null || !existing.hasPeer(members.peer())) {
-            var pair = MonitoredPair.of(members, allowSlowStart);
+            var pair = MonitoredPair.of(members, useInitialTimeout);
             pairs.put(members.local(), pair);
             sendHeartbeat(pair);
         }
@@ -377,7 +377,7 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
             return pair;
         }
         pair.onConnected().run();
-        return pair.with(NO_OP);
+        return pair.withCallback(NO_OP);
     }
 
     private void sendHeartbeat(MonitoredPair pair) {
@@ -395,14 +395,14 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         sendHeartbeat(pair);
         var members = pair.members();
         var effectiveTimeout = pair.effectiveTimeout(timeout);
-        var result = pair.detector().check(now(), effectiveTimeout);
-        if (!result.next().reported() && tickCount % TICKS_PER_VOUCH_REQUEST == 0) {
-            send(pair, new VouchRequest(members.local(), members.peer(), leaseRenewer.nowNanos()));
+        var checkResult = pair.detector().check(now(), effectiveTimeout);
+        if (!checkResult.updatedDetector().hasReportedSilence() && tickCount % TICKS_PER_EXTENSION_REQUEST == 0) {
+            send(pair, new DeadlineExtensionRequest(members.local(), members.peer(), leaseRenewer.nowNanos()));
         }
-        if (result.becameSilent()) {
+        if (checkResult.becameSilent()) {
             onPeerTimeout(members, effectiveTimeout);
         }
-        return pair.with(result.next());
+        return pair.withDetector(checkResult.updatedDetector());
     }
 
     private void onPeerTimeout(ActivePair members, Duration effectiveTimeout) {

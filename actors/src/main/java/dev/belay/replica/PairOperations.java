@@ -6,7 +6,7 @@ import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -18,7 +18,7 @@ import java.util.function.BiConsumer;
  * Hypervisor operations on a pair. A pair consists of a VM's replica (process) on this server and
  * its peer on another server. The primary runs the guest. The secondary runs the same guest in
  * lockstep, mirrors its disks, or is a migration target. Each replica is identified by its {@link
- * RunRight}.
+ * ReplicaId}.
  *
  * <p>See {@link Replicas} for leases, watchdogs and epochs. As in that interface, all methods are
  * idempotent, do not block unless stated otherwise, and fail with {@link HypervisorException}.
@@ -35,8 +35,8 @@ public interface PairOperations {
      * does not open shared disks until it is told to take over from the primary.
      */
     CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary,
-            RunRight primary,
+            ReplicaId secondary,
+            ReplicaId primary,
             PairPurpose purpose,
             VmSpec spec,
             DiskHistory diskHistory);
@@ -59,8 +59,8 @@ public interface PairOperations {
      * @return the steps performed and their durations
      */
     CompletionStage<List<Timing>> sync(
-            RunRight primary,
-            RunRight secondary,
+            ReplicaId primary,
+            ReplicaId secondary,
             PairAddress address,
             BiConsumer<SyncStage, Integer> progressListener);
 
@@ -71,7 +71,7 @@ public interface PairOperations {
      * server has reported the sync as complete, because a mirror cannot detect completion by
      * itself.
      */
-    CompletionStage<Void> awaitLockstep(RunRight secondary, RunRight primary);
+    CompletionStage<Void> awaitSync(ReplicaId secondary, ReplicaId primary);
 
     /**
      * Dissolves the pair so that {@code winner} continues alone: a primary drops its secondary, and
@@ -81,21 +81,21 @@ public interface PairOperations {
      *
      * @return the steps performed and their durations
      */
-    CompletionStage<List<Timing>> goSolo(RunRight winner, RunRight loser);
+    CompletionStage<List<Timing>> goSolo(ReplicaId winner, ReplicaId loser);
 
     /**
      * Transparently switches the guest to its mirror's disks because the local disks are outdated.
      * The local disks are left untouched, whether or not they respond. A {@link #sync} that is
      * migrating the guest to the mirror's server is aborted. Repeated calls return the same result.
      */
-    CompletionStage<Void> borrowDisks(RunRight primary, RunRight mirror);
+    CompletionStage<Void> borrowDisks(ReplicaId primary, ReplicaId mirror);
 
     /**
      * Triggers an immediate checkpoint, which copies the primary's state to the secondary. The
      * stage fails if the two replicas are not in lockstep or the checkpoint takes more than about a
      * second.
      */
-    CompletionStage<Void> forceCheckpoint(RunRight primary, RunRight secondary);
+    CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary);
 
     /**
      * Handles the loss of heartbeats from the peer's node. The replica's network output is blocked
@@ -105,26 +105,26 @@ public interface PairOperations {
      * @return whether the peer counts as lost. The result is false for a mirror, because mirroring
      *     needs only the remote storage daemon, and this server monitors that daemon directly
      */
-    boolean onPeerSilent(RunRight replica);
+    boolean onPeerSilent(ReplicaId replica);
 
     /**
      * Applies the VM's protection level. Lockstep can compare only some kinds of network traffic
      * between the two replicas. All other output is blocked if the level is SYSTEM or the replica
      * is part of a pair (safety.md 23). This method is thread-safe.
      */
-    void setProtectionLevel(RunRight replica, ProtectionLevel level);
+    void setProtectionLevel(ReplicaId replica, ProtectionLevel level);
 
     /**
      * Notifies the hypervisor that the journal now records the pair as being in lockstep. The
      * hypervisor retains this fact across a restart of the node process. This method is
      * thread-safe.
      */
-    void onLockstepCommitted(RunRight replica, RunRight peer);
+    void onLockstepCommitted(ReplicaId replica, ReplicaId peer);
 
     /**
      * Returns whether the replica is paused because it has no lease. This method is thread-safe.
      */
-    boolean isPaused(RunRight replica);
+    boolean isPaused(ReplicaId replica);
 
     /**
      * Returns whether the local replica vouches for its peer, that is, confirms that the pair is
@@ -132,7 +132,7 @@ public interface PairOperations {
      * committed to the journal, and there must be no sign that the peer has failed. This method is
      * thread-safe.
      */
-    boolean vouchesFor(RunRight replica, RunRight peer);
+    boolean vouchesFor(ReplicaId replica, ReplicaId peer);
 
     /**
      * Extends the deadline of a single replica after its peer has vouched for it (compare {@link
@@ -140,7 +140,7 @@ public interface PairOperations {
      * peer. A lease from the quorum is still required to start a replica or to continue alone. This
      * method is thread-safe.
      */
-    void extendByPeer(RunRight replica, RunRight peer, long deadline);
+    void onVouchedByPeer(ReplicaId replica, ReplicaId peer, long deadline);
 
     /**
      * Prepares for a restart of the node process, during which the peer's node may restart too.
@@ -149,11 +149,11 @@ public interface PairOperations {
      * dev.belay.model.LeaseTerms#NODE_RESTART_GRACE}). Only replicas of the given server
      * incarnation are affected. This method blocks for up to a second.
      */
-    void extendForNodeRestart(Incarnation incarnation, Duration gracePeriod);
+    void keepAliveForNodeRestart(Incarnation incarnation, Duration gracePeriod);
 
     /**
-     * Returns whether the previous node process called {@link #extendForNodeRestart} and that
+     * Returns whether the previous node process called {@link #keepAliveForNodeRestart} and that
      * extension is still in effect. This method is thread-safe.
      */
-    boolean isInRestartGracePeriod(RunRight replica);
+    boolean isInRestartGracePeriod(ReplicaId replica);
 }

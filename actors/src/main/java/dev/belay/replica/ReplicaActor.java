@@ -11,10 +11,10 @@ import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.decision.replica.ReplicaStateMachine;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import dev.belay.os.TimeMark;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
@@ -40,7 +40,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private final EpochFloorStore epochFloorStore;
     private final ActorRef<PairHeartbeats.Message> heartbeats;
     private final BooleanSupplier hasValidLease;
-    private final Consumer<VmInput> sendToEntity;
+    private final Consumer<VmInput> sendToVmEntity;
     private ReplicaState state;
 
     /**
@@ -48,7 +48,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      *
      * @param hasValidLease reports whether the server currently has permission to run VMs; must be
      *     thread-safe
-     * @param sendToEntity sends an input to the VM's entity, which is the cluster-wide actor that
+     * @param sendToVmEntity sends an input to the VM's entity, which is the cluster-wide actor that
      *     manages the VM
      */
     public static Behavior<ReplicaInput> create(
@@ -59,7 +59,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             EpochFloorStore epochFloorStore,
             ActorRef<PairHeartbeats.Message> heartbeats,
             BooleanSupplier hasValidLease,
-            Consumer<VmInput> sendToEntity) {
+            Consumer<VmInput> sendToVmEntity) {
         return Behaviors.setup(context ->
                 new ReplicaActor(
                         context,
@@ -69,7 +69,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                         epochFloorStore,
                         heartbeats,
                         hasValidLease,
-                        sendToEntity));
+                        sendToVmEntity));
     }
 
     private ReplicaActor(
@@ -80,7 +80,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
             EpochFloorStore epochFloorStore,
             ActorRef<PairHeartbeats.Message> heartbeats,
             BooleanSupplier hasValidLease,
-            Consumer<VmInput> sendToEntity) {
+            Consumer<VmInput> sendToVmEntity) {
         super(context);
         context.setLoggerName(ReplicaActor.class);
         this.state = state;
@@ -89,7 +89,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         this.epochFloorStore = epochFloorStore;
         this.heartbeats = heartbeats;
         this.hasValidLease = hasValidLease;
-        this.sendToEntity = sendToEntity;
+        this.sendToVmEntity = sendToVmEntity;
     }
 
     @Override
@@ -98,12 +98,12 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     private Behavior<ReplicaInput> onInput(ReplicaInput input) {
-        var transition = ReplicaStateMachine.decide(state, buildContext(input), input);
+        var transition = ReplicaStateMachine.decide(state, buildReplicaContext(input), input);
         try {
             if (input
                     instanceof
-                    ReplicaInput.CommandReceived(VmAction.CheckRunning(var runRight, var level))) {
-                pairOperations.setProtectionLevel(runRight, level);
+                    ReplicaInput.CommandReceived(VmAction.CheckRunning(var replicaId, var level))) {
+                pairOperations.setProtectionLevel(replicaId, level);
             }
             transition.commands().forEach(this::execute);
             updateHeartbeats(state, transition.state().activePair());
@@ -118,8 +118,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      * Builds the state machine's context. The hypervisor is inspected only if the input is a query,
      * because the check for guest problems may read a file.
      */
-    private ReplicaContext buildContext(ReplicaInput input) {
-        var runRight = input.runRight();
+    private ReplicaContext buildReplicaContext(ReplicaInput input) {
+        var replicaId = input.replicaId();
         boolean isQuery =
                 input instanceof ReplicaInput.CommandReceived(var action)
                         && action instanceof VmAction.ReplicaQuery;
@@ -127,8 +127,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                 hasValidLease.getAsBoolean(),
                 isQuery
                         && replicas.runningReplicas().stream()
-                                .anyMatch(status -> status.runRight().equals(runRight)),
-                isQuery ? replicas.guestProblem(runRight) : Optional.empty());
+                                .anyMatch(status -> status.replicaId().equals(replicaId)),
+                isQuery ? replicas.guestProblem(replicaId) : Optional.empty());
     }
 
     /**
@@ -158,68 +158,68 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
         switch (command) {
             case ReplicaCommand.PersistEpochFloor(var epochFloor) ->
                     epochFloorStore.write(state.vm(), epochFloor);
-            case ReplicaCommand.Launch(var runRight, var spec, var diskHistory) ->
-                    launch(runRight, spec, diskHistory);
+            case ReplicaCommand.Launch(var replicaId, var spec, var diskHistory) ->
+                    launch(replicaId, spec, diskHistory);
             case ReplicaCommand.Prepare prepare -> prepareSecondary(prepare);
-            case ReplicaCommand.AwaitSync(var runRight, var primary) ->
-                    awaitSync(runRight, primary);
-            case ReplicaCommand.Sync(var runRight, var secondary, var address) ->
-                    sync(runRight, secondary, address);
-            case ReplicaCommand.GoSolo(var runRight, var loser) -> goSolo(runRight, loser);
-            case ReplicaCommand.Borrow(var runRight, var mirror) -> borrowDisks(runRight, mirror);
+            case ReplicaCommand.AwaitSync(var replicaId, var primary) ->
+                    awaitSync(replicaId, primary);
+            case ReplicaCommand.Sync(var replicaId, var secondary, var address) ->
+                    sync(replicaId, secondary, address);
+            case ReplicaCommand.GoSolo(var replicaId, var loser) -> goSolo(replicaId, loser);
+            case ReplicaCommand.BorrowDisks(var replicaId, var mirror) -> borrowDisks(replicaId, mirror);
             case ReplicaCommand.CheckJob(var job) -> {
                 if (!replicas.isJobRunning(job)) {
-                    sendToEntity.accept(new VmInput.DiskJobFinished(job));
+                    sendToVmEntity.accept(new VmInput.DiskJobFinished(job));
                 }
             }
-            case ReplicaCommand.CancelCopy(var runRight) -> replicas.cancelCopy(runRight);
-            case ReplicaCommand.InsertIsos(var runRight, var drives) ->
-                    replicas.insertIsos(runRight, drives);
-            case ReplicaCommand.GrowDisks(var runRight, var disks) ->
-                    replicas.growDisks(runRight, disks)
+            case ReplicaCommand.CancelCopy(var replicaId) -> replicas.cancelDiskCopy(replicaId);
+            case ReplicaCommand.InsertIsos(var replicaId, var drives) ->
+                    replicas.insertIsos(replicaId, drives);
+            case ReplicaCommand.GrowDisks(var replicaId, var disks) ->
+                    replicas.growDisks(replicaId, disks)
                             .thenRun(() ->
-                                    sendToEntity.accept(new VmInput.DisksGrown(runRight, disks)));
-            case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var userRequested) ->
+                                    sendToVmEntity.accept(new VmInput.DisksGrown(replicaId, disks)));
+            case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var userRequested) ->
                     pairOperations
-                            .forceCheckpoint(runRight, secondary)
+                            .forceCheckpoint(replicaId, secondary)
                             .whenComplete((_, _) ->
-                                    sendToEntity.accept(
+                                    sendToVmEntity.accept(
                                             new VmInput.HandOver(
-                                                    runRight, secondary, userRequested)));
-            case ReplicaCommand.RecordLockstep(var runRight, var peer) ->
-                    pairOperations.onLockstepCommitted(runRight, peer);
-            case ReplicaCommand.Terminate(var runRight, var kill) -> terminate(runRight, kill);
-            case ReplicaCommand.NotifyEntity(var input) -> sendToEntity.accept(input);
+                                                    replicaId, secondary, userRequested)));
+            case ReplicaCommand.RecordLockstep(var replicaId, var peer) ->
+                    pairOperations.onLockstepCommitted(replicaId, peer);
+            case ReplicaCommand.Terminate(var replicaId, var kill) -> terminate(replicaId, kill);
+            case ReplicaCommand.NotifyEntity(var input) -> sendToVmEntity.accept(input);
         }
     }
 
-    private void launch(RunRight runRight, VmSpec spec, DiskHistory diskHistory) {
+    private void launch(ReplicaId replicaId, VmSpec spec, DiskHistory diskHistory) {
         var startedAt = TimeMark.now();
         getContext()
                 .pipeToSelf(
-                        replicas.start(runRight, spec, diskHistory),
+                        replicas.start(replicaId, spec, diskHistory),
                         (status, failure) ->
                                 status == null
-                                        ? onStartFailed(runRight, failure)
-                                        : startResult(status, startedAt.elapsed().toMillis()));
+                                        ? onStartFailed(replicaId, failure)
+                                        : toStartOutcome(status, startedAt.elapsed().toMillis()));
     }
 
     private void prepareSecondary(ReplicaCommand.Prepare command) {
-        var runRight = command.runRight();
+        var replicaId = command.replicaId();
         var primary = command.primary();
         getContext()
                 .pipeToSelf(
                         pairOperations.prepareSecondary(
-                                runRight,
+                                replicaId,
                                 primary,
                                 command.purpose(),
                                 command.spec(),
                                 command.diskHistory()),
                         (address, failure) ->
                                 address == null
-                                        ? onStartFailed(runRight, failure)
+                                        ? onStartFailed(replicaId, failure)
                                         : new ReplicaInput.SecondaryPrepared(
-                                                runRight, primary, address));
+                                                replicaId, primary, address));
     }
 
     /**
@@ -227,121 +227,121 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
      * in both directions. With an earlier report, the first heartbeat could time out and split the
      * new pair. Nothing is reported if the sync never completes.
      */
-    private void awaitSync(RunRight runRight, RunRight primary) {
+    private void awaitSync(ReplicaId replicaId, ReplicaId primary) {
         var self = getContext().getSelf();
         Runnable reportInSync =
-                () -> self.tell(new ReplicaInput.SecondaryInSync(runRight, primary));
+                () -> self.tell(new ReplicaInput.SecondaryInSync(replicaId, primary));
         pairOperations
-                .awaitLockstep(runRight, primary)
+                .awaitSync(replicaId, primary)
                 .thenRun(() ->
                         heartbeats.tell(
                                 new PairHeartbeats.RunWhenConnected(
-                                        runRight, primary, reportInSync)));
+                                        replicaId, primary, reportInSync)));
     }
 
-    private void sync(RunRight runRight, RunRight secondary, PairAddress address) {
+    private void sync(ReplicaId replicaId, ReplicaId secondary, PairAddress address) {
         var self = getContext().getSelf();
         getContext()
                 .pipeToSelf(
                         pairOperations.sync(
-                                runRight,
+                                replicaId,
                                 secondary,
                                 address,
                                 (stage, percent) ->
                                         self.tell(
                                                 new ReplicaInput.SyncProgressed(
-                                                        runRight, secondary, stage, percent))),
+                                                        replicaId, secondary, stage, percent))),
                         (timings, failure) ->
                                 timings == null
                                         ? new ReplicaInput.SyncFailed(
-                                                runRight,
+                                                replicaId,
                                                 secondary,
-                                                logFailure(runRight, "synced", failure),
-                                                isRolledBack(failure))
+                                                logAndDescribeFailure(replicaId, "synced", failure),
+                                                wasSyncRolledBack(failure))
                                         : new ReplicaInput.SyncCompleted(
-                                                runRight, secondary, timings));
+                                                replicaId, secondary, timings));
     }
 
-    private void goSolo(RunRight runRight, RunRight loser) {
+    private void goSolo(ReplicaId replicaId, ReplicaId loser) {
         getContext()
                 .pipeToSelf(
-                        pairOperations.goSolo(runRight, loser),
+                        pairOperations.goSolo(replicaId, loser),
                         (timings, failure) ->
                                 timings == null
                                         ? new ReplicaInput.GoSoloFailed(
-                                                runRight,
+                                                replicaId,
                                                 loser,
-                                                logFailure(
-                                                        runRight,
+                                                logAndDescribeFailure(
+                                                        replicaId,
                                                         "detached from its partner",
                                                         failure))
-                                        : new ReplicaInput.WentSolo(runRight, loser, timings));
+                                        : new ReplicaInput.WentSolo(replicaId, loser, timings));
     }
 
-    private void borrowDisks(RunRight runRight, RunRight mirror) {
+    private void borrowDisks(ReplicaId replicaId, ReplicaId mirror) {
         getContext()
                 .pipeToSelf(
-                        pairOperations.borrowDisks(runRight, mirror),
+                        pairOperations.borrowDisks(replicaId, mirror),
                         (_, failure) ->
                                 failure == null
-                                        ? new ReplicaInput.DisksBorrowed(runRight, mirror)
-                                        : new ReplicaInput.BorrowFailed(
-                                                runRight,
+                                        ? new ReplicaInput.DisksBorrowed(replicaId, mirror)
+                                        : new ReplicaInput.DiskBorrowingFailed(
+                                                replicaId,
                                                 mirror,
-                                                logFailure(
-                                                        runRight,
+                                                logAndDescribeFailure(
+                                                        replicaId,
                                                         "switched to its mirror",
                                                         failure)));
     }
 
-    private static boolean isRolledBack(@Nullable Throwable failure) {
+    private static boolean wasSyncRolledBack(@Nullable Throwable failure) {
         return !(unwrap(failure) instanceof HypervisorException hypervisorError)
                 || hypervisorError.isRolledBack();
     }
 
-    private String logFailure(RunRight runRight, String operation, @Nullable Throwable failure) {
+    private String logAndDescribeFailure(ReplicaId replicaId, String operation, @Nullable Throwable failure) {
         var cause = unwrap(failure);
-        getContext().getLog().warn("{} could not be {}", runRight, operation, cause);
+        getContext().getLog().warn("{} could not be {}", replicaId, operation, cause);
         return String.valueOf(cause == null ? null : cause.getMessage());
     }
 
-    private static ReplicaInput startResult(ReplicaStatus status, long elapsedMillis) {
+    private static ReplicaInput toStartOutcome(ReplicaStatus status, long elapsedMillis) {
         return status.running()
-                ? new ReplicaInput.Started(status.runRight(), elapsedMillis, status.detail())
-                : new ReplicaInput.StartedAndExited(status.runRight(), status.detail());
+                ? new ReplicaInput.Started(status.replicaId(), elapsedMillis, status.detail())
+                : new ReplicaInput.StartedAndExited(status.replicaId(), status.detail());
     }
 
-    private ReplicaInput onStartFailed(RunRight runRight, @Nullable Throwable failure) {
+    private ReplicaInput onStartFailed(ReplicaId replicaId, @Nullable Throwable failure) {
         var cause = unwrap(failure);
-        getContext().getLog().warn("{} could not be started", runRight, cause);
+        getContext().getLog().warn("{} could not be started", replicaId, cause);
         return new ReplicaInput.StartFailed(
-                runRight,
+                replicaId,
                 String.valueOf(cause == null ? null : cause.getMessage()),
                 !(cause instanceof HypervisorException hypervisorError)
                         || hypervisorError.isRetryableElsewhere(),
                 cause instanceof HypervisorException startError && startError.guestNeverRan());
     }
 
-    private void terminate(RunRight runRight, boolean kill) {
+    private void terminate(ReplicaId replicaId, boolean kill) {
         getContext()
                 .pipeToSelf(
                         replicas.stop(
-                                runRight.vm(),
-                                runRight.epoch(),
+                                replicaId.vm(),
+                                replicaId.epoch(),
                                 kill ? StopMode.KILL : StopMode.SHUTDOWN),
                         (killReason, failure) ->
                                 failure == null
-                                        ? new ReplicaInput.StopCompleted(runRight, killReason)
-                                        : onStopFailed(runRight, failure));
+                                        ? new ReplicaInput.StopCompleted(replicaId, killReason)
+                                        : onStopFailed(replicaId, failure));
     }
 
-    private ReplicaInput onStopFailed(RunRight runRight, Throwable failure) {
+    private ReplicaInput onStopFailed(ReplicaId replicaId, Throwable failure) {
         var cause = unwrap(failure);
-        getContext().getLog().error("{} could not be stopped; retrying", runRight, cause);
-        return new ReplicaInput.StopFailed(runRight, String.valueOf(cause));
+        getContext().getLog().error("{} could not be stopped; retrying", replicaId, cause);
+        return new ReplicaInput.StopFailed(replicaId, String.valueOf(cause));
     }
 
     private static @Nullable Throwable unwrap(@Nullable Throwable failure) {
-        return failure == null ? null : Failures.unwrap(failure);
+        return failure == null ? null : FutureFailures.unwrap(failure);
     }
 }

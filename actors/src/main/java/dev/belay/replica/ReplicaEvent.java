@@ -1,41 +1,41 @@
 package dev.belay.replica;
 
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 
 /**
  * An unsolicited event from the hypervisor about a replica, which is a VM's process on this server.
  */
 public sealed interface ReplicaEvent {
-    RunRight runRight();
+    ReplicaId replicaId();
 
-    record Exited(RunRight runRight, Cause cause, String detail) implements ReplicaEvent {}
+    record Exited(ReplicaId replicaId, Cause cause, String detail) implements ReplicaEvent {}
 
     /** The guest's kernel panicked, and QEMU has paused the guest. */
-    record Panicked(RunRight runRight) implements ReplicaEvent {}
+    record Panicked(ReplicaId replicaId) implements ReplicaEvent {}
 
     /**
      * The guest has powered off while running in lockstep on two servers. The primary's QEMU pauses
      * instead of exiting, because the secondary would mistake an exit for a failure.
      */
-    record PoweredOff(RunRight runRight) implements ReplicaEvent {}
+    record PoweredOff(ReplicaId replicaId) implements ReplicaEvent {}
 
     /** A disk failed, and QEMU paused the guest instead of passing the error to it. */
-    record DiskFailed(RunRight runRight, String disk, String reason) implements ReplicaEvent {}
+    record DiskFailed(ReplicaId replicaId, String disk, String reason) implements ReplicaEvent {}
 
     /**
      * The VM's disks on this server are not responding. Their copies on the mirror server may still
      * work.
      */
-    record DiskUnresponsive(RunRight runRight, String reason) implements ReplicaEvent {}
+    record DiskUnresponsive(ReplicaId replicaId, String reason) implements ReplicaEvent {}
 
     /**
      * The peer replica has terminated or is unresponsive. This replica's network output is blocked.
      */
-    record PeerLost(RunRight runRight, RunRight peer, String reason) implements ReplicaEvent {}
+    record PeerLost(ReplicaId replicaId, ReplicaId peer, String reason) implements ReplicaEvent {}
 
     /**
      * A lockstep replica's QEMU process still exists, but the process or its disk is unresponsive.
      */
-    record Hung(RunRight runRight, String reason) implements ReplicaEvent {}
+    record Hung(ReplicaId replicaId, String reason) implements ReplicaEvent {}
 }

@@ -14,10 +14,10 @@ public final class ReplicaInputs {
 
     public static ReplicaInput fromStatus(ReplicaStatus status) {
         return new ReplicaInput.Discovered(
-                status.runRight(),
+                status.replicaId(),
                 status.running(),
                 status.detail(),
-                toStateRole(status.pairRole()));
+                toStateMachineRole(status.pairRole()));
     }
 
     /**
@@ -25,11 +25,11 @@ public final class ReplicaInputs {
      * as still syncing to its secondary. That makes the state machine query the hypervisor for the
      * outcome of the sync.
      */
-    private static ReplicaState.PairRole toStateRole(PairRole pairRole) {
+    private static ReplicaState.PairRole toStateMachineRole(PairRole pairRole) {
         return switch (pairRole) {
             case PairRole.Alone() -> new ReplicaState.Alone();
             case PairRole.Primary(var secondary) -> new ReplicaState.Syncing(secondary, false);
-            case PairRole.Borrower(var lender) -> new ReplicaState.Borrowing(lender, 0, false);
+            case PairRole.DiskBorrower(var diskLender) -> new ReplicaState.BorrowingDisks(diskLender, 0, false);
             case PairRole.Secondary(var primary) ->
                     new ReplicaState.Secondary(primary, Optional.empty());
         };
@@ -37,25 +37,25 @@ public final class ReplicaInputs {
 
     public static ReplicaInput fromEvent(ReplicaEvent event) {
         return switch (event) {
-            case ReplicaEvent.Exited(var runRight, var cause, var detail) ->
-                    new ReplicaInput.Exited(runRight, cause, detail);
-            case ReplicaEvent.PoweredOff(var runRight) ->
+            case ReplicaEvent.Exited(var replicaId, var cause, var detail) ->
+                    new ReplicaInput.Exited(replicaId, cause, detail);
+            case ReplicaEvent.PoweredOff(var replicaId) ->
                     new ReplicaInput.ProblemDetected(
-                            runRight, new VmInput.LockstepGuestPoweredOff(runRight));
-            case ReplicaEvent.Panicked(var runRight) ->
-                    new ReplicaInput.ProblemDetected(runRight, new VmInput.GuestPanicked(runRight));
-            case ReplicaEvent.DiskFailed(var runRight, var disk, var reason) ->
+                            replicaId, new VmInput.LockstepGuestPoweredOff(replicaId));
+            case ReplicaEvent.Panicked(var replicaId) ->
+                    new ReplicaInput.ProblemDetected(replicaId, new VmInput.GuestPanicked(replicaId));
+            case ReplicaEvent.DiskFailed(var replicaId, var disk, var reason) ->
                     new ReplicaInput.ProblemDetected(
-                            runRight, new VmInput.DiskFailed(runRight, disk, reason));
-            case ReplicaEvent.DiskUnresponsive(var runRight, var reason) ->
+                            replicaId, new VmInput.DiskFailed(replicaId, disk, reason));
+            case ReplicaEvent.DiskUnresponsive(var replicaId, var reason) ->
                     new ReplicaInput.ProblemDetected(
-                            runRight, new VmInput.DiskStalled(runRight, reason));
-            case ReplicaEvent.PeerLost(var runRight, var peer, var reason) ->
+                            replicaId, new VmInput.DiskStalled(replicaId, reason));
+            case ReplicaEvent.PeerLost(var replicaId, var peer, var reason) ->
                     new ReplicaInput.ProblemDetected(
-                            runRight, new VmInput.PeerLost(runRight, peer, reason));
-            case ReplicaEvent.Hung(var runRight, var reason) ->
+                            replicaId, new VmInput.PeerLost(replicaId, peer, reason));
+            case ReplicaEvent.Hung(var replicaId, var reason) ->
                     new ReplicaInput.ProblemDetected(
-                            runRight, new VmInput.ReplicaHung(runRight, reason));
+                            replicaId, new VmInput.ReplicaHung(replicaId, reason));
         };
     }
 }

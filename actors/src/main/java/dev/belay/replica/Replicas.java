@@ -4,7 +4,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
@@ -17,7 +17,7 @@ import java.util.function.Consumer;
 /**
  * Starts and stops the replicas (VM processes) on this server. Replicas may run only while the
  * server has a lease from the cluster; a watchdog process pauses or kills each replica when the
- * lease expires. A {@link RunRight} identifies a replica by its VM, its epoch (instance number),
+ * lease expires. A {@link ReplicaId} identifies a replica by its VM, its epoch (instance number),
  * its server and the server's incarnation (generation number).
  *
  * <p>All methods are idempotent per VM and epoch, do not block, and fail with {@link
@@ -35,7 +35,7 @@ public interface Replicas {
      *     has never run; otherwise the start fails if a disk is missing. Disks that belong to an
      *     earlier VM of the same name are moved aside
      */
-    CompletionStage<ReplicaStatus> start(RunRight runRight, VmSpec spec, DiskHistory diskHistory);
+    CompletionStage<ReplicaStatus> start(ReplicaId replicaId, VmSpec spec, DiskHistory diskHistory);
 
     /**
      * Stops all replicas of the VM up to the given epoch, if there are any. The stage completes
@@ -59,7 +59,7 @@ public interface Replicas {
      * the disks come from an earlier cluster, because the current journal does not record which
      * copy is the newest.
      */
-    CompletionStage<Void> moveDisksAside();
+    CompletionStage<Void> archivePreviousClusterDisks();
 
     /**
      * Marks all local mirrored disks as outdated because this machine was rolled back to an earlier
@@ -72,7 +72,7 @@ public interface Replicas {
      * incremental resync. This method is called during machine shutdown, after all replicas have
      * stopped.
      */
-    CompletionStage<Void> preserveDiskCopies();
+    CompletionStage<Void> flushDiskCopies();
 
     List<ReplicaStatus> runningReplicas();
 
@@ -80,14 +80,14 @@ public interface Replicas {
      * Returns a user-facing description of an externally visible problem with a running guest, such
      * as a reboot loop. This method may read a file.
      */
-    Optional<String> guestProblem(RunRight replica);
+    Optional<String> guestProblem(ReplicaId replica);
 
     /**
      * Inserts ISOs into a guest's CD drives, unless they are already inserted. The guest must have
      * no second replica. This method is called repeatedly and returns immediately; {@link
      * #guestProblem} reports failures.
      */
-    void insertIsos(RunRight replica, List<CdromSpec> drives);
+    void insertIsos(ReplicaId replica, List<CdromSpec> drives);
 
     /**
      * Applies a lease grant to all replicas of the incarnation. They may run and send network
@@ -115,7 +115,7 @@ public interface Replicas {
      * the disks cannot grow at present, the stage fails and {@link #guestProblem} reports the
      * reason.
      */
-    CompletionStage<Void> growDisks(RunRight replica, List<DiskSpec> disks);
+    CompletionStage<Void> growDisks(ReplicaId replica, List<DiskSpec> disks);
 
     /** Returns whether a job of this kind is reading the VM's disks on this server. */
     boolean isJobRunning(DiskJob job);
@@ -123,5 +123,5 @@ public interface Replicas {
     /**
      * Aborts a pending {@link #start} if it is copying or merging a disk, or is queued to do so.
      */
-    void cancelCopy(RunRight runRight);
+    void cancelDiskCopy(ReplicaId replicaId);
 }

@@ -5,7 +5,7 @@ import dev.belay.decision.QemuInfo;
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -21,13 +21,13 @@ public interface ServerInspector {
      * Returns the problems that prevent this server from running VMs at all, such as a missing
      * QEMU. Each is a message for the operator.
      */
-    List<String> problems();
+    List<String> installationProblems();
 
     /**
      * Returns the server's QEMU details, if they are known yet. This method is thread-safe and does
      * not block.
      */
-    Optional<QemuInfo> qemu();
+    Optional<QemuInfo> qemuInfo();
 
     QemuBuilds qemuBuilds();
 
@@ -49,7 +49,7 @@ public interface ServerInspector {
      * Deletes a disk file permanently. The stage fails if the file is in use, and succeeds if it
      * does not exist.
      */
-    CompletionStage<Void> remove(DiskFile file);
+    CompletionStage<Void> deleteDiskFile(DiskFile file);
 
     /**
      * Returns the latest console output that this server has for the VM, whether or not the VM is
@@ -61,13 +61,13 @@ public interface ServerInspector {
      * Opens an endpoint of a guest on this server. This server must not be the VM's secondary
      * (standby). A failure carries a user-facing message.
      */
-    CompletionStage<GuestChannel> open(VmName vm, GuestEndpoint endpoint);
+    CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint);
 
     /**
      * Starts a point-in-time backup of a VM's mirrored disks. The channel reports progress. A
      * failure carries a user-facing message.
      */
-    CompletionStage<GuestChannel> backUp(BackupJob job);
+    CompletionStage<DataChannel> backUp(BackupJob job);
 
     /**
      * Returns the latest statistics for each lockstep VM whose primary runs on this server. This
@@ -105,7 +105,7 @@ public interface ServerInspector {
      * secondary server, where it only prepares the comparison and returns an empty channel. Then
      * call it on the primary server, where the channel reports progress and the result.
      */
-    CompletionStage<GuestChannel> verify(RunRight replica, boolean repair);
+    CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replica, boolean repair);
 
     BackupStore backups();
 

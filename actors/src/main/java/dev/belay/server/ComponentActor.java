@@ -41,26 +41,26 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     private int missedPolls;
 
     static Behavior<Message> create(
-            Sensor sensor, Duration coolDown, Consumer<List<Component>> listener) {
+            Sensor sensor, Duration maxRecoveryTime, Consumer<List<Component>> listener) {
         return Behaviors.setup(context ->
                 Behaviors.withTimers(timers -> {
                     timers.startTimerWithFixedDelay(new Poll(), sensor.pollInterval());
                     context.getSelf().tell(new Poll());
-                    return new ComponentActor(context, sensor, coolDown, listener);
+                    return new ComponentActor(context, sensor, maxRecoveryTime, listener);
                 }));
     }
 
     private ComponentActor(
             ActorContext<Message> context,
             Sensor sensor,
-            Duration coolDown,
+            Duration maxRecoveryTime,
             Consumer<List<Component>> listener) {
         super(context);
         context.setLoggerName(ComponentActor.class);
         this.sensor = sensor;
         this.stateMachine =
                 ComponentStateMachine.withMaxRecoveryPolls(
-                                coolDown.dividedBy(sensor.pollInterval()))
+                                maxRecoveryTime.dividedBy(sensor.pollInterval()))
                         .onReadings(sensor.knownComponents());
         this.listener = listener;
         this.executor =
@@ -111,22 +111,22 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
             lastPollFailed = true;
             getContext().getLog().warn("sensor {} failed", sensor.name(), cause);
         }
-        return onMissingReading(1);
+        return onMissedPolls(1);
     }
 
     private Behavior<Message> onPollOverdue() {
         missedPolls++;
-        return onMissingReading(missedPolls);
+        return onMissedPolls(missedPolls);
     }
 
     /**
      * Withholds the first report while no component is known, because an empty list would mean that
      * no components exist.
      */
-    private Behavior<Message> onMissingReading(int missingReadings) {
+    private Behavior<Message> onMissedPolls(int count) {
         return !hasReported && stateMachine.reportedComponents().isEmpty()
                 ? this
-                : transitionTo(stateMachine.onSensorTimeout(missingReadings));
+                : transitionTo(stateMachine.onSensorTimeout(count));
     }
 
     private Behavior<Message> transitionTo(ComponentStateMachine next) {

@@ -39,10 +39,10 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     public sealed interface Message {}
 
     /** Checks whether this server can be isolated and, if so, briefly reserves it for the drill. */
-    public record Prepare(ActorRef<Consent> replyTo) implements Message {}
+    public record Prepare(ActorRef<DrillReply> replyTo) implements Message {}
 
     /** Checks that no drill is running or about to start on this server. */
-    public record CheckIdle(ActorRef<Consent> replyTo) implements Message {}
+    public record CheckIdle(ActorRef<DrillReply> replyTo) implements Message {}
 
     /** Starts the isolation. There is no reply, because an isolated server cannot send any. */
     public record Isolate() implements Message {}
@@ -52,7 +52,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
      *
      * @param refusal the reason for refusing, or empty if the drill may proceed
      */
-    public record Consent(Optional<String> refusal) {}
+    public record DrillReply(Optional<String> refusal) {}
 
     private record PrerequisitesChecked(Prepare request, Optional<String> problem)
             implements Message {}
@@ -64,7 +64,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
 
     private TimeMark reservedUntil = TimeMark.now();
 
-    private boolean prepared;
+    private boolean prerequisitesMet;
 
     public static Behavior<Message> create(NetworkIsolation isolation) {
         return Behaviors.setup(context ->
@@ -92,7 +92,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
         switch (message) {
             case Prepare(var replyTo) when isReserved() -> replyTo.tell(busyRefusal());
             case Prepare request -> {
-                prepared = false;
+                prerequisitesMet = false;
                 reserveFor(RESERVATION_TIMEOUT);
                 getContext()
                         .pipeToSelf(
@@ -105,15 +105,15 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                                                         : problem));
             }
             case PrerequisitesChecked(var request, var problem) -> {
-                prepared = problem.isEmpty();
-                if (!prepared) {
+                prerequisitesMet = problem.isEmpty();
+                if (!prerequisitesMet) {
                     reserveFor(Duration.ZERO);
                 }
-                request.replyTo().tell(new Consent(problem));
+                request.replyTo().tell(new DrillReply(problem));
             }
             case CheckIdle(var replyTo) ->
-                    replyTo.tell(isReserved() ? busyRefusal() : new Consent(Optional.empty()));
-            case Isolate() when prepared && isReserved() -> isolate();
+                    replyTo.tell(isReserved() ? busyRefusal() : new DrillReply(Optional.empty()));
+            case Isolate() when prerequisitesMet && isReserved() -> isolate();
             case Isolate() ->
                     getContext()
                             .getLog()
@@ -129,7 +129,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
                 .warn(
                         "drill: isolating this server from all other nodes for {} s",
                         ISOLATION_DURATION.toSeconds());
-        prepared = false;
+        prerequisitesMet = false;
         reserveFor(ISOLATION_DURATION);
         scheduleCleanup();
         var log = getContext().getLog();
@@ -172,8 +172,8 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
         reservedUntil = TimeMark.after(duration);
     }
 
-    private static Consent busyRefusal() {
-        return new Consent(
+    private static DrillReply busyRefusal() {
+        return new DrillReply(
                 Optional.of(
                         "Another drill is in progress or about to start. Try again in a minute"));
     }

@@ -47,9 +47,9 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     /** Summaries are truncated because the journal stores them. */
     private static final int MAX_SUMMARY_LENGTH = 600;
 
-    private record CheckResult(Candidate candidate, String problems, long checkedAtNanos) {}
+    private record CheckResult(Candidate candidate, String problemSummary, long checkedAtNanos) {}
 
-    private final Supplier<List<Candidate>> candidates;
+    private final Supplier<List<Candidate>> candidateSupplier;
     private final Function<VmSpec, CompletionStage<List<String>>> check;
     private final Consumer<Map<VmName, String>> listener;
     private final Duration recheckInterval;
@@ -78,33 +78,33 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
      * @param listener receives each VM's problems, both periodically and whenever they change
      */
     static Behavior<Message> create(
-            Supplier<List<Candidate>> candidates,
+            Supplier<List<Candidate>> candidateSupplier,
             Function<VmSpec, CompletionStage<List<String>>> check,
             Consumer<Map<VmName, String>> listener) {
-        return create(candidates, check, listener, RECHECK_INTERVAL, CHECK_TIMEOUT);
+        return create(candidateSupplier, check, listener, RECHECK_INTERVAL, CHECK_TIMEOUT);
     }
 
     static Behavior<Message> create(
-            Supplier<List<Candidate>> candidates,
+            Supplier<List<Candidate>> candidateSupplier,
             Function<VmSpec, CompletionStage<List<String>>> check,
             Consumer<Map<VmName, String>> listener,
             Duration recheckInterval,
             Duration checkTimeout) {
         return Behaviors.setup(context ->
                 new FailoverCheck(
-                        context, candidates, check, listener, recheckInterval, checkTimeout));
+                        context, candidateSupplier, check, listener, recheckInterval, checkTimeout));
     }
 
     private FailoverCheck(
             ActorContext<Message> context,
-            Supplier<List<Candidate>> candidates,
+            Supplier<List<Candidate>> candidateSupplier,
             Function<VmSpec, CompletionStage<List<String>>> check,
             Consumer<Map<VmName, String>> listener,
             Duration recheckInterval,
             Duration checkTimeout) {
         super(context);
         context.setLoggerName(FailoverCheck.class);
-        this.candidates = candidates;
+        this.candidateSupplier = candidateSupplier;
         this.check = check;
         this.listener = listener;
         this.recheckInterval = recheckInterval;
@@ -114,23 +114,23 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     @Override
     public Receive<Message> createReceive() {
         return newReceiveBuilder()
-                .onMessage(Tick.class, _ -> startRound())
+                .onMessage(Tick.class, _ -> startRoundIfDue())
                 .onMessage(CheckCompleted.class, this::onCheckCompleted)
                 .build();
     }
 
     /** Starts a round of checks, unless a round is in progress or none is due. */
-    private Behavior<Message> startRound() {
+    private Behavior<Message> startRoundIfDue() {
         if (checkInProgress) {
             return this;
         }
-        var currentCandidates = candidates.get();
+        var currentCandidates = candidateSupplier.get();
         if (currentCandidates == lastCandidates && System.nanoTime() - nextRoundAtNanos < 0) {
             return this;
         }
         lastCandidates = currentCandidates;
         var names =
-                currentCandidates.stream().map(candidate -> candidate.vm().name()).collect(toSet());
+                currentCandidates.stream().map(candidate -> candidate.spec().name()).collect(toSet());
         results.keySet().retainAll(names);
         pendingChecks.values().removeIf(CompletableFuture::isDone);
         long now = System.nanoTime();
@@ -148,7 +148,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private Behavior<Message> onCheckCompleted(CheckCompleted completion) {
         checkInProgress = false;
         results.put(
-                completion.candidate().vm().name(),
+                completion.candidate().spec().name(),
                 new CheckResult(
                         completion.candidate(),
                         summarize(completion.problems()),
@@ -167,14 +167,14 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     }
 
     private boolean isDue(Candidate candidate, long now) {
-        var previous = results.get(candidate.vm().name());
+        var previous = results.get(candidate.spec().name());
         return previous == null
                 || !previous.candidate().equals(candidate)
                 || now - previous.checkedAtNanos() > recheckInterval.toNanos();
     }
 
     private long resultAgeNanos(Candidate candidate, long now) {
-        var previous = results.get(candidate.vm().name());
+        var previous = results.get(candidate.spec().name());
         return previous == null ? Long.MAX_VALUE : now - previous.checkedAtNanos();
     }
 
@@ -186,7 +186,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     }
 
     private void startCheck(Candidate candidate) {
-        var name = candidate.vm().name();
+        var name = candidate.spec().name();
         if (!candidate.diskConflicts().isEmpty()) {
             getContext().getSelf().tell(new CheckCompleted(candidate, candidate.diskConflicts()));
             return;
@@ -197,7 +197,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             getContext().getSelf().tell(new CheckCompleted(candidate, timeoutProblems()));
             return;
         }
-        var future = check.apply(candidate.vm()).toCompletableFuture();
+        var future = check.apply(candidate.spec()).toCompletableFuture();
         pendingChecks.put(name, future);
         getContext()
                 .pipeToSelf(
@@ -217,8 +217,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     private void reportIfNeeded() {
         var problemsByVm = new HashMap<VmName, String>();
         results.forEach((name, result) -> {
-            if (!result.problems().isEmpty() || result.candidate().vm().adopted().isPresent()) {
-                problemsByVm.put(name, result.problems());
+            if (!result.problemSummary().isEmpty() || result.candidate().spec().adopted().isPresent()) {
+                problemsByVm.put(name, result.problemSummary());
             }
         });
         long now = System.nanoTime();

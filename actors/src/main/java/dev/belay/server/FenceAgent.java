@@ -17,7 +17,7 @@ public interface FenceAgent {
     record Result(boolean poweredOff, String detail) {}
 
     /** Returns whether an agent is configured for the server. */
-    boolean handles(ServerName server);
+    boolean isConfiguredFor(ServerName server);
 
     /**
      * Powers off the server. Unless the future is canceled, it completes normally within a bounded

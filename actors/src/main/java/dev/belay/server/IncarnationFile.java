@@ -87,7 +87,7 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
                 .formatted(
                         LEASE_PREFIX,
                         leaseTerms.duration().toMillis(),
-                        leaseTerms.renewal().toMillis(),
+                        leaseTerms.renewalInterval().toMillis(),
                         leaseTerms.margin().toMillis());
     }
 

@@ -1,6 +1,6 @@
 package dev.belay.server;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.WireName;
 import dev.belay.replica.PairHeartbeats;
 
@@ -11,7 +11,7 @@ import dev.belay.replica.PairHeartbeats;
 public final class LegacyPairMessages {
     private LegacyPairMessages() {}
 
-    public record LegacyHeartbeat(RunRight from, RunRight to, @WireName("hears") boolean receiving)
+    public record LegacyHeartbeat(ReplicaId from, ReplicaId to, @WireName("hears") boolean receiving)
             implements ServerNode.HeartbeatEnvelope {
         @Override
         public PairHeartbeats.Message content() {
@@ -19,7 +19,7 @@ public final class LegacyPairMessages {
         }
     }
 
-    public record LegacyPeerRestarting(RunRight from, RunRight to)
+    public record LegacyPeerRestarting(ReplicaId from, ReplicaId to)
             implements ServerNode.HeartbeatEnvelope {
         @Override
         public PairHeartbeats.Message content() {
@@ -27,21 +27,21 @@ public final class LegacyPairMessages {
         }
     }
 
-    public record LegacyVouchRequest(
-            RunRight from, RunRight to, @WireName("asked") long requestedAtNanos)
+    public record LegacyDeadlineExtensionRequest(
+            ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements ServerNode.HeartbeatEnvelope {
         @Override
         public PairHeartbeats.Message content() {
-            return new PairHeartbeats.VouchRequest(from, to, requestedAtNanos);
+            return new PairHeartbeats.DeadlineExtensionRequest(from, to, requestedAtNanos);
         }
     }
 
-    public record LegacyVouchGranted(
-            RunRight from, RunRight to, @WireName("asked") long requestedAtNanos)
+    public record LegacyDeadlineExtensionGranted(
+            ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements ServerNode.HeartbeatEnvelope {
         @Override
         public PairHeartbeats.Message content() {
-            return new PairHeartbeats.VouchGranted(from, to, requestedAtNanos);
+            return new PairHeartbeats.DeadlineExtensionGranted(from, to, requestedAtNanos);
         }
     }
 
@@ -51,10 +51,10 @@ public final class LegacyPairMessages {
                     new LegacyHeartbeat(from, to, receiving);
             case PairHeartbeats.PeerRestarting(var from, var to) ->
                     new LegacyPeerRestarting(from, to);
-            case PairHeartbeats.VouchRequest(var from, var to, var requestedAtNanos) ->
-                    new LegacyVouchRequest(from, to, requestedAtNanos);
-            case PairHeartbeats.VouchGranted(var from, var to, var requestedAtNanos) ->
-                    new LegacyVouchGranted(from, to, requestedAtNanos);
+            case PairHeartbeats.DeadlineExtensionRequest(var from, var to, var requestedAtNanos) ->
+                    new LegacyDeadlineExtensionRequest(from, to, requestedAtNanos);
+            case PairHeartbeats.DeadlineExtensionGranted(var from, var to, var requestedAtNanos) ->
+                    new LegacyDeadlineExtensionGranted(from, to, requestedAtNanos);
         };
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.server;
 
 import dev.belay.cluster.liveness.ServerFailureDetector;
 import dev.belay.decision.Decision;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterStateMachine;
 import dev.belay.decision.server.FailureHistory;
 import dev.belay.decision.server.ServerAction;
@@ -64,7 +64,7 @@ public final class ServerEntity
             implements Message {}
 
     /** A request together with the identity of the requester. */
-    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request)
+    public record AuditedRequest(@WireName("by") AuditRecord audit, Request request)
             implements Message {}
 
     /**
@@ -83,10 +83,10 @@ public final class ServerEntity
     /**
      * The entity has waited long enough for the server's last lease to expire.
      *
-     * @param retries the number of times that this message was deferred because the failure
+     * @param recheckCount the number of times that this message was deferred because the failure
      *     detector's last report was stale
      */
-    record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int retries)
+    record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int recheckCount)
             implements Message {}
 
     /** The cluster's reply to the lease terms proposed in a join request. */
@@ -107,7 +107,7 @@ public final class ServerEntity
      */
     private static final long MAX_LOSS_REPORT_AGE_NANOS = Duration.ofMillis(500).toNanos();
 
-    private static final long BATCH_RESEND_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long BATCH_RESEND_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
 
     private static final Duration RECHECK_DELAY = Duration.ofMillis(200);
     private static final int MAX_RECHECKS = 2;
@@ -186,7 +186,7 @@ public final class ServerEntity
     protected Effect<Object, ServerState> onMessage(ServerState state, Message message) {
         return switch (message) {
             case Join join -> {
-                replayIfBehind(environment.lastSequenceNr(persistenceId().id()));
+                restartIfBehind(environment.lastSequenceNr(persistenceId().id()));
                 var expectedAddress = environment.address(name);
                 var address = join.address();
                 if (!expectedAddress.equals(address)) {
@@ -201,7 +201,7 @@ public final class ServerEntity
                 }
                 var pendingTerms =
                         environment
-                                .proposeLeaseTerms(join.input().terms(), join.replaceLeaseTerms())
+                                .proposeLeaseTerms(join.input().leaseTerms(), join.replaceLeaseTerms())
                                 .toCompletableFuture();
                 if (pendingTerms.state() == Future.State.SUCCESS) {
                     yield onLeaseTermsReceived(state, join, pendingTerms.resultNow());
@@ -224,7 +224,7 @@ public final class ServerEntity
             case DeliverInput(ServerInput.VmRequest vmRequest) -> {
                 long now = System.nanoTime();
                 // One ProcessBatch covers all queued requests. It is resent in case it was lost.
-                if (batchedRequests.isEmpty() || now - batchScheduledAtNanos > BATCH_RESEND_NANOS) {
+                if (batchedRequests.isEmpty() || now - batchScheduledAtNanos > BATCH_RESEND_INTERVAL_NANOS) {
                     batchScheduledAtNanos = now;
                     context.getSelf().tell(new ProcessBatch());
                 }
@@ -255,7 +255,7 @@ public final class ServerEntity
                         state,
                         new ServerInput.Responded(response.incarnation().orElse(incarnation)));
             }
-            case LeaseWaitElapsed expiry -> onLeaseWaitElapsed(state, expiry);
+            case LeaseWaitElapsed elapsedWait -> onLeaseWaitElapsed(state, elapsedWait);
         };
     }
 
@@ -264,25 +264,25 @@ public final class ServerEntity
      * after this node has stalled, because the timer then fires before fresh reports arrive.
      */
     private Effect<Object, ServerState> onLeaseWaitElapsed(
-            ServerState state, LeaseWaitElapsed expiry) {
+            ServerState state, LeaseWaitElapsed elapsedWait) {
         var recentReport =
                 lastLossReport.filter(report ->
                         System.nanoTime() - report.receivedAtNanos() < MAX_LOSS_REPORT_AGE_NANOS);
         if (lastLossReport.isPresent()
                 && recentReport.isEmpty()
-                && expiry.retries() < MAX_RECHECKS) {
+                && elapsedWait.recheckCount() < MAX_RECHECKS) {
             context.scheduleOnce(
                     RECHECK_DELAY,
                     context.getSelf(),
-                    new LeaseWaitElapsed(expiry.action(), expiry.detail(), expiry.retries() + 1));
+                    new LeaseWaitElapsed(elapsedWait.action(), elapsedWait.detail(), elapsedWait.recheckCount() + 1));
             return Effect().none();
         }
         return process(
                 state,
                 new ServerInput.LeaseExpired(
-                        expiry.action().incarnation(),
-                        expiry.action().suspicionId(),
-                        expiry.detail(),
+                        elapsedWait.action().incarnation(),
+                        elapsedWait.action().suspicionId(),
+                        elapsedWait.detail(),
                         recentReport.map(
                                 report -> toLostInput(report.loss(), report.incarnation()))));
     }
@@ -294,7 +294,7 @@ public final class ServerEntity
                 loss.evidence(),
                 loss.vanishedCount(),
                 loss.totalCount(),
-                environment.isArmed(),
+                environment.isFailoverEnabled(),
                 environment.hostsOnlyUnreachablePairs(name),
                 fencingMode(loss),
                 // The next sequence number uniquely identifies this suspicion, because marking a
@@ -304,9 +304,9 @@ public final class ServerEntity
 
     private ServerInput.FencingMode fencingMode(ServerFailureDetector.ServerLost loss) {
         boolean silentTooLong =
-                environment.fenceAgent().handles(name)
+                environment.fenceAgent().isConfiguredFor(name)
                         && environment
-                                .fenceAfterSilence()
+                                .silenceBeforeFencing()
                                 .filter(timeout -> loss.silentFor().compareTo(timeout) >= 0)
                                 .isPresent();
         if (loss.processDead() || silentTooLong) {
@@ -319,7 +319,7 @@ public final class ServerEntity
 
     private Effect<Object, ServerState> onLeaseTermsReceived(
             ServerState state, Join join, LeaseTerms clusterTerms) {
-        var refusal = ClusterStateMachine.checkLeaseTerms(clusterTerms, join.input().terms());
+        var refusal = ClusterStateMachine.leaseTermsMismatch(clusterTerms, join.input().leaseTerms());
         refusal.ifPresent(reason -> {
             context.getLog().warn("{} was not admitted: {}", name, reason);
             environment.refuseAdmission(name, reason);
@@ -341,8 +341,8 @@ public final class ServerEntity
     protected void dispatch(ServerAction action) {
         switch (action) {
             case ServerAction.AwaitLeaseExpiry awaitExpiry -> {
-                var delay = awaitExpiry.duration().orElseGet(environment::longestLeaseWait);
-                var reason =
+                var delay = awaitExpiry.duration().orElseGet(environment::longestLeaseExpiryWait);
+                var detail =
                         "lease expired during the preceding %d ms wait%s"
                                 .formatted(
                                         delay.toMillis(),
@@ -350,11 +350,11 @@ public final class ServerEntity
                                         // the power-off by the time the timer fires.
                                         awaitExpiry.suspicionId()
                                                                 == ServerAction.AwaitLeaseExpiry
-                                                                        .FENCED
-                                                        && environment.fenceAgent().handles(name)
+                                                                        .NO_SUSPICION_ID
+                                                        && environment.fenceAgent().isConfiguredFor(name)
                                                 ? " before any fence agent confirmed"
                                                 : "");
-                scheduleOnce(action, delay, new LeaseWaitElapsed(awaitExpiry, reason, 0));
+                scheduleOnce(action, delay, new LeaseWaitElapsed(awaitExpiry, detail, 0));
             }
             case ServerAction.ScheduleFailureExpiry(var failureNumber) ->
                     scheduleOnce(
@@ -364,7 +364,7 @@ public final class ServerEntity
             case ServerAction.ScheduleCoolDown(var incarnation) ->
                     scheduleOnce(
                             action,
-                            environment.coolDown(),
+                            environment.quarantineCoolDown(),
                             new InternalInput(new ServerInput.CooledDown(incarnation)));
             case ServerAction.CallFenceAgent(var server, var incarnation) ->
                     callFenceAgent(server, incarnation);
@@ -392,7 +392,7 @@ public final class ServerEntity
     private void callFenceAgent(ServerName server, Incarnation incarnation) {
         boolean alreadyCalled =
                 fenceAgentCall.filter(call -> call.incarnation().equals(incarnation)).isPresent();
-        if (alreadyCalled || !environment.fenceAgent().handles(server)) {
+        if (alreadyCalled || !environment.fenceAgent().isConfiguredFor(server)) {
             return;
         }
         var result = environment.fenceAgent().powerOff(server);

@@ -33,10 +33,10 @@ public interface ServerEntityEnvironment {
      * Returns how long to wait for a server's lease to expire if the journal has no lease terms for
      * that server. The result assumes the longest known terms.
      */
-    Duration longestLeaseWait();
+    Duration longestLeaseExpiryWait();
 
     /** Returns how long a quarantined server must stay up before it receives VMs again. */
-    Duration coolDown();
+    Duration quarantineCoolDown();
 
     FenceAgent fenceAgent();
 
@@ -46,7 +46,7 @@ public interface ServerEntityEnvironment {
     long lastSequenceNr(String persistenceId);
 
     /** Returns whether Belay is currently allowed to relocate VMs automatically. */
-    boolean isArmed();
+    boolean isFailoverEnabled();
 
     /**
      * Returns whether an unreachable server hosts only lockstep VMs (which run on two servers at
@@ -64,7 +64,7 @@ public interface ServerEntityEnvironment {
      * Returns how long a server may be unresponsive before its fence agent is called. If the result
      * is empty, unresponsiveness alone does not trigger the agent until the lease has expired.
      */
-    Optional<Duration> fenceAfterSilence();
+    Optional<Duration> silenceBeforeFencing();
 
     boolean isReachable(ServerName server);
 

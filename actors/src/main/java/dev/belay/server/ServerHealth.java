@@ -53,14 +53,14 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
      *
      * @param coolDown the longest time that a failed component must stay healthy before it is
      *     trusted again
-     * @param candidates supplies the VMs that might fail over to this server
-     * @param check returns the problems that prevent this server from running a VM; must be cheap
+     * @param failoverCandidates supplies the VMs that might fail over to this server
+     * @param findProblems returns the problems that prevent this server from running a VM; must be cheap
      */
     public record Dependencies(
             List<Sensor> sensors,
             Duration coolDown,
-            Supplier<List<Candidate>> candidates,
-            Function<VmSpec, CompletionStage<List<String>>> check,
+            Supplier<List<Candidate>> failoverCandidates,
+            Function<VmSpec, CompletionStage<List<String>>> findProblems,
             Consumer<ServerInput> sendToEntity) {}
 
     private final Dependencies dependencies;
@@ -86,8 +86,8 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
         this.failoverCheck =
                 context.spawn(
                         FailoverCheck.create(
-                                dependencies.candidates(),
-                                dependencies.check(),
+                                dependencies.failoverCandidates(),
+                                dependencies.findProblems(),
                                 problemsByVm -> self.tell(new PrerequisitesChecked(problemsByVm))),
                         "failover-check");
         for (var sensor : dependencies.sensors()) {

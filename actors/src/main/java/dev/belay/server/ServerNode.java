@@ -15,7 +15,7 @@ import dev.belay.decision.server.StartQueue;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.replica.EpochFloorStore;
@@ -106,7 +106,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     record Tick() implements Message {}
 
     /** A VM start has succeeded or failed. */
-    record StartFinished(RunRight runRight) implements Message {}
+    record StartFinished(ReplicaId replicaId) implements Message {}
 
     record ReattachFinished(List<ReplicaStatus> statuses, Optional<Throwable> failure)
             implements Message {}
@@ -169,7 +169,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      */
     private volatile boolean shuttingDown;
 
-    private String lastRefusal = "";
+    private String lastRefusalReason = "";
     private StartQueue startQueue;
     private IncarnationState state;
 
@@ -197,7 +197,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         this.clock = clock;
         context.setLoggerName(ServerNode.class);
         this.dependencies = dependencies;
-        this.startQueue = StartQueue.of(dependencies.maxConcurrentStarts());
+        this.startQueue = StartQueue.withConcurrencyLimit(dependencies.maxConcurrentStarts());
         var savedEntry = dependencies.incarnationFile().read();
         this.state =
                 new IncarnationState.Reattaching(
@@ -237,33 +237,33 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     private Behavior<Message> onMessage(Message message) {
         switch (message) {
             case ForwardToReplica(VmAction.StartReplica start) ->
-                    forward(startQueue.enqueue(start, now()));
+                    updateStartQueue(startQueue.enqueue(start, now()));
             case ForwardToReplica(VmAction.StopReplica stop) -> {
-                forward(startQueue.cancel(stop.runRight(), now()));
+                updateStartQueue(startQueue.cancel(stop.replicaId(), now()));
                 forward(stop);
             }
             case ForwardToReplica(var command) -> forward(command);
-            case StartFinished(var runRight) -> forward(startQueue.finish(runRight, now()));
+            case StartFinished(var replicaId) -> updateStartQueue(startQueue.finish(replicaId, now()));
             case Query query -> queryHandler.tell(query);
             case HeartbeatEnvelope envelope -> heartbeats.tell(envelope.content());
             case GetQueuePositions(var replyTo) ->
                     replyTo.tell(new QueuePositions(startQueue.positions()));
             case Admitted(var admission) -> onAdmitted(admission);
             case CleanUp(var upTo, var fenced) ->
-                    decide(new IncarnationInput.CleanUp(upTo, fenced));
+                    applyIncarnationInput(new IncarnationInput.CleanUp(upTo, fenced));
             case AdmissionRefused(var reason) -> onAdmissionRefused(reason);
             case Tick() -> {
-                decide(new IncarnationInput.Tick());
-                forward(startQueue.dispatch(now()));
+                applyIncarnationInput(new IncarnationInput.Tick());
+                updateStartQueue(startQueue.dispatch(now()));
                 healthActor.tell(new ServerHealth.Tick());
             }
-            case Leave() -> decide(new IncarnationInput.Leave());
-            case GuestsShutDown() -> decide(new IncarnationInput.GuestsShutDown());
+            case Leave() -> applyIncarnationInput(new IncarnationInput.Leave());
+            case GuestsShutDown() -> applyIncarnationInput(new IncarnationInput.GuestsShutDown());
             case ReattachFinished result -> onReattachFinished(result);
             case CleanupFinished(var failure) -> onCleanupFinished(failure);
             case ReplicaEventReceived(var input) -> onReplicaEvent(input);
             case LeaseRefused(var incarnation) ->
-                    decide(new IncarnationInput.LeaseRefused(incarnation));
+                    applyIncarnationInput(new IncarnationInput.LeaseRefused(incarnation));
         }
         return this;
     }
@@ -273,9 +273,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /** Forwards the start commands that the queue has released, as if they had just arrived. */
-    private void forward(Transition<StartQueue, VmAction.StartReplica> transition) {
-        startQueue = transition.state();
-        transition.commands().forEach(this::forward);
+    private void updateStartQueue(Transition<StartQueue, VmAction.StartReplica> queueTransition) {
+        startQueue = queueTransition.state();
+        queueTransition.commands().forEach(this::forward);
     }
 
     private void forward(VmAction.ReplicaCommand command) {
@@ -288,7 +288,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      * Runs the state machine. If a command fails, this method leaves the state unchanged and
      * returns false.
      */
-    private boolean decide(IncarnationInput input) {
+    private boolean applyIncarnationInput(IncarnationInput input) {
         var transition = IncarnationStateMachine.decide(state, input);
         try {
             transition.commands().forEach(this::execute);
@@ -331,13 +331,13 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                                             heldIncarnation,
                                             cleanedUp,
                                             dependencies.leaseTerms(),
-                                            dependencies.hypervisor().inspector().qemu()));
+                                            dependencies.hypervisor().inspector().qemuInfo()));
             case IncarnationCommand.Reattach() -> {
                 if (!reattaching) {
                     pipeReattachResult(dependencies.hypervisor().replicas().reattach());
                 }
             }
-            case IncarnationCommand.KillAllReplicas killAll -> cleanUp(killAll);
+            case IncarnationCommand.KillAllReplicas killAll -> killAllReplicas(killAll);
             case IncarnationCommand.ShutDownGuests() -> shutDownGuests();
             case IncarnationCommand.SignOff(var incarnation) ->
                     dependencies.sendSignOff().accept(incarnation);
@@ -350,7 +350,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      */
     private void shutDownGuests() {
         shuttingDown = true;
-        startQueue = StartQueue.of(dependencies.maxConcurrentStarts());
+        startQueue = StartQueue.withConcurrencyLimit(dependencies.maxConcurrentStarts());
         var stops =
                 dependencies.hypervisor().replicas().runningReplicas().stream()
                         .map(status ->
@@ -358,8 +358,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                                         .hypervisor()
                                         .replicas()
                                         .stop(
-                                                status.runRight().vm(),
-                                                status.runRight().epoch(),
+                                                status.replicaId().vm(),
+                                                status.replicaId().epoch(),
                                                 StopMode.LEAVE)
                                         .toCompletableFuture())
                         .toArray(CompletableFuture[]::new);
@@ -372,8 +372,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
      * also be meant for another machine that uses the same server name.
      */
     private void onAdmitted(ServerState.Server admission) {
-        if (admission.admits(dependencies.bootId(), dependencies.leaseTerms())) {
-            decide(new IncarnationInput.Admitted(admission.incarnation()));
+        if (admission.matchesJoin(dependencies.bootId(), dependencies.leaseTerms())) {
+            applyIncarnationInput(new IncarnationInput.Admitted(admission.incarnation()));
         } else {
             getContext()
                     .getLog()
@@ -383,8 +383,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
 
     /** Logs each reason only once, because admission is requested every second. */
     private void onAdmissionRefused(String reason) {
-        if (!reason.equals(lastRefusal)) {
-            lastRefusal = reason;
+        if (!reason.equals(lastRefusalReason)) {
+            lastRefusalReason = reason;
             getContext().getLog().error("this server was not admitted: {}", reason);
         }
     }
@@ -415,14 +415,14 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                     .getLog()
                     .info(
                             "found {} {}: {}",
-                            status.runRight(),
+                            status.replicaId(),
                             status.running() ? "running" : "ended",
                             status.detail());
             sendToReplica(ReplicaInputs.fromStatus(status));
         }
         stashedInputs.forEach(this::sendToReplica);
         stashedInputs.clear();
-        decide(new IncarnationInput.Reattached());
+        applyIncarnationInput(new IncarnationInput.Reattached());
     }
 
     private void onReplicaEvent(ReplicaInput input) {
@@ -433,7 +433,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    private void cleanUp(IncarnationCommand.KillAllReplicas command) {
+    private void killAllReplicas(IncarnationCommand.KillAllReplicas command) {
         getContext()
                 .getLog()
                 .warn(
@@ -441,14 +441,14 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                         command.upTo());
         replicaActors.values().forEach(getContext()::stop);
         replicaActors.clear();
-        startQueue = StartQueue.of(dependencies.maxConcurrentStarts());
+        startQueue = StartQueue.withConcurrencyLimit(dependencies.maxConcurrentStarts());
         heartbeats.tell(new PairHeartbeats.StopMonitoringAll());
-        var hypervisorReplicas = dependencies.hypervisor().replicas();
-        var termination = hypervisorReplicas.killAll();
+        var replicas = dependencies.hypervisor().replicas();
+        var termination = replicas.killAll();
         getContext()
                 .pipeToSelf(
                         command.isNewToCluster()
-                                ? termination.thenCompose(_ -> hypervisorReplicas.moveDisksAside())
+                                ? termination.thenCompose(_ -> replicas.archivePreviousClusterDisks())
                                 : termination,
                         (_, failure) -> new CleanupFinished(Optional.ofNullable(failure)));
     }
@@ -458,13 +458,13 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                 getContext()
                         .getLog()
                         .error("could not kill all instances on this server; retrying", cause));
-        if (failure.isPresent() || !decide(new IncarnationInput.CleanupCompleted())) {
-            decide(new IncarnationInput.CleanupFailed());
+        if (failure.isPresent() || !applyIncarnationInput(new IncarnationInput.CleanupCompleted())) {
+            applyIncarnationInput(new IncarnationInput.CleanupFailed());
         }
     }
 
     private void sendToReplica(ReplicaInput input) {
-        replicaActors.computeIfAbsent(input.runRight().vm(), this::spawnReplicaActor).tell(input);
+        replicaActors.computeIfAbsent(input.replicaId().vm(), this::spawnReplicaActor).tell(input);
     }
 
     /**
@@ -483,11 +483,11 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    private static Optional<RunRight> runRightIfStartFinished(VmInput input) {
+    private static Optional<ReplicaId> replicaIdIfStartFinished(VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaStarted(var runRight, _, _) -> Optional.of(runRight);
-            case VmInput.ReplicaStartFailed failed -> Optional.of(failed.runRight());
-            case VmInput.ReplicaGone(var runRight, _, _) -> Optional.of(runRight);
+            case VmInput.ReplicaStarted(var replicaId, _, _) -> Optional.of(replicaId);
+            case VmInput.ReplicaStartFailed failed -> Optional.of(failed.replicaId());
+            case VmInput.ReplicaGone(var replicaId, _, _) -> Optional.of(replicaId);
             default -> Optional.empty();
         };
     }
@@ -512,9 +512,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
                                 dependencies.hypervisor().pairs(),
                                 dependencies.epochFloorStore(),
                                 heartbeats,
-                                dependencies.leaseRenewer()::isValid,
+                                dependencies.leaseRenewer()::hasValidLease,
                                 input -> {
-                                    runRightIfStartFinished(input)
+                                    replicaIdIfStartFinished(input)
                                             .map(StartFinished::new)
                                             .ifPresent(self::tell);
                                     if (!shuttingDown || !isGuestExit(input)) {

@@ -6,15 +6,15 @@ import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.ListedBackup;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadSample;
 import dev.belay.replica.LockstepStatistics;
@@ -99,7 +99,7 @@ public final class ServerQueryHandler {
         @Override
         public void handle(QueryContext context) {
             context.inspector()
-                    .remove(file)
+                    .deleteDiskFile(file)
                     .handle((_, failure) ->
                             Optional.ofNullable(failure).map(ServerQueryHandler::errorMessage))
                     .thenAccept(refusal -> replyTo.tell(new RemovalResult(refusal)));
@@ -163,13 +163,13 @@ public final class ServerQueryHandler {
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
-            replyWithChannel(context.inspector().open(vm, endpoint), replyTo, context);
+            replyWithChannel(context.inspector().openGuestEndpoint(vm, endpoint), replyTo, context);
         }
     }
 
     /** The form of {@link StartBackup} that is used before cluster version 3. */
     public record StartLegacyBackup(
-            RunRight replica,
+            ReplicaId replica,
             @WireName("order") BackupParameters parameters,
             ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
@@ -177,7 +177,7 @@ public final class ServerQueryHandler {
         public void handle(QueryContext context) {
             new StartBackup(
                             new BackupJob(
-                                    parameters, new BackupJob.InUse(replica), Optional.empty()),
+                                    parameters, new BackupJob.DisksInUse(replica), Optional.empty()),
                             replyTo)
                     .handle(context);
         }
@@ -276,12 +276,12 @@ public final class ServerQueryHandler {
 
     public record BridgesListed(List<String> names) implements Response {}
 
-    /** See {@link ServerInspector#verify}. */
-    public record VerifyDisks(RunRight replica, boolean repair, ActorRef<ChannelOpened> replyTo)
+    /** See {@link ServerInspector#verifyDiskCopies}. */
+    public record VerifyDisks(ReplicaId replica, boolean repair, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
         public void handle(QueryContext context) {
-            replyWithChannel(context.inspector().verify(replica, repair), replyTo, context);
+            replyWithChannel(context.inspector().verifyDiskCopies(replica, repair), replyTo, context);
         }
     }
 
@@ -312,11 +312,11 @@ public final class ServerQueryHandler {
     }
 
     private static void replyWithChannel(
-            CompletionStage<GuestChannel> pendingChannel,
+            CompletionStage<DataChannel> pendingChannel,
             ActorRef<ChannelOpened> replyTo,
             QueryContext context) {
         pendingChannel
-                .thenApply(channel -> GuestStreams.publish(channel, context.system()))
+                .thenApply(channel -> RemoteStreams.publish(channel, context.system()))
                 .exceptionally(
                         failure -> new ChannelOpened(Optional.of(errorMessage(failure)), "", ""))
                 .thenAccept(replyTo::tell);
@@ -326,10 +326,10 @@ public final class ServerQueryHandler {
      * The outcome of opening a channel.
      *
      * @param refusal the reason for a failure, or empty on success
-     * @param fromGuest the serialized source ref for the channel's output
-     * @param toGuest the serialized sink ref for the channel's input
+     * @param outputRef the serialized source ref for the channel's output
+     * @param inputRef the serialized sink ref for the channel's input
      */
-    public record ChannelOpened(Optional<String> refusal, String fromGuest, String toGuest)
+    public record ChannelOpened(Optional<String> refusal, @WireName("fromGuest") String outputRef, @WireName("toGuest") String inputRef)
             implements Response {}
 
     /**
@@ -365,7 +365,7 @@ public final class ServerQueryHandler {
     private ServerQueryHandler() {}
 
     private static String errorMessage(Throwable failure) {
-        return String.valueOf(Failures.unwrap(failure).getMessage());
+        return String.valueOf(FutureFailures.unwrap(failure).getMessage());
     }
 
     static Behavior<ServerNode.Query> create(

@@ -6,7 +6,7 @@ import dev.belay.decision.server.Uplink;
 import dev.belay.decision.server.UplinkFailover;
 import dev.belay.decision.server.UplinkFailoverCommand;
 import dev.belay.decision.server.UplinkFailoverInput;
-import dev.belay.decision.server.UplinkFailoverLoans;
+import dev.belay.decision.server.UplinkLoans;
 import dev.belay.decision.server.UplinkFailoverState;
 import dev.belay.decision.server.UplinkFailoverStateMachine;
 import dev.belay.model.ServerName;
@@ -83,7 +83,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     /**
      * The collaborators and settings of the actor.
      *
-     * @param candidates supplies the servers that could lend an uplink, best first
+     * @param lenderCandidates supplies the servers that could lend an uplink, best first
      * @param sendToPeer sends a message to this actor on another server, without delivery guarantee
      * @param requiredHealthyPolls the number of healthy polls after which an uplink is trusted
      *     again
@@ -91,7 +91,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     public record Dependencies(
             ServerName self,
             Uplinks uplinks,
-            Supplier<List<ServerName>> candidates,
+            Supplier<List<ServerName>> lenderCandidates,
             BiConsumer<ServerName, Message> sendToPeer,
             Duration pollInterval,
             int requiredHealthyPolls) {}
@@ -103,7 +103,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     /** The last logged reason for each subject. */
     private final Map<String, String> lastWarnings = new HashMap<>();
 
-    private UplinkFailoverLoans loans = new UplinkFailoverLoans(Map.of());
+    private UplinkLoans uplinkLoans = new UplinkLoans(Map.of());
 
     /** No decisions are made until the failovers of an earlier node process have been recovered. */
     private boolean recovered;
@@ -149,26 +149,26 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                     onRecoveryFinished(existingFailovers, failure);
             case Poll(var periodic) when recovered -> pollBridges(periodic);
             case RequestUplink(var failover, var requireGateway)
-                    when recovered && isLocal(failover.through()) ->
-                    applyLoanTransition(
-                            loans.onRequest(
+                    when recovered && isSelf(failover.uplinkLender()) ->
+                    applyUplinkLoanTransition(
+                            uplinkLoans.onRequest(
                                     failover,
                                     requireGateway,
                                     dependencies.uplinks().inspect(failover.bridge())));
             case UplinkReleased(var failover) when recovered ->
-                    applyLoanTransition(loans.onRelease(failover));
-            case TunnelOpened(var failover) when recovered && isLocal(failover.from()) ->
+                    applyUplinkLoanTransition(uplinkLoans.onRelease(failover));
+            case TunnelOpened(var failover) when recovered && isSelf(failover.uplinkBorrower()) ->
                     decide(failover.bridge(), new UplinkFailoverInput.Opened(failover));
             case UplinkRefused(var failover, var reason)
-                    when recovered && isLocal(failover.from()) -> {
-                warnOnce(
-                        failover.through() + " refused uplink failover for " + failover.bridge(),
+                    when recovered && isSelf(failover.uplinkBorrower()) -> {
+                warnIfChanged(
+                        failover.uplinkLender() + " refused uplink failover for " + failover.bridge(),
                         reason);
                 decide(failover.bridge(), new UplinkFailoverInput.Refused(failover));
                 onUplinkPolled(dependencies.uplinks().inspect(failover.bridge()), false);
             }
             case OperationFailed(var reason) ->
-                    warnOnce(
+                    warnIfChanged(
                             "could not reroute guest traffic (will retry)",
                             String.valueOf(reason.getMessage()));
             // These messages are safe to drop, because polls and requests repeat.
@@ -178,13 +178,13 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     }
 
     /** Logs a recurring warning only when its reason changes. */
-    private void warnOnce(String subject, String reason) {
+    private void warnIfChanged(String subject, String reason) {
         if (!reason.equals(lastWarnings.put(subject, reason))) {
             getContext().getLog().warn("{}: {}", subject, reason);
         }
     }
 
-    private boolean isLocal(ServerName server) {
+    private boolean isSelf(ServerName server) {
         return server.equals(dependencies.self());
     }
 
@@ -203,17 +203,17 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                             dependencies.pollInterval(), getContext().getSelf(), new Recover());
             return;
         }
-        var recoveredLoans = new HashMap<UplinkFailover, Integer>();
+        var recoveredUplinkLoans = new HashMap<UplinkFailover, Integer>();
         for (var failover : existingFailovers) {
             getContext().getLog().info("found {}", failover);
-            if (isLocal(failover.from())) {
+            if (isSelf(failover.uplinkBorrower())) {
                 stateByBridge.put(
                         failover.bridge(), new UplinkFailoverState.Rerouted(failover, 0, 0));
             } else {
-                recoveredLoans.put(failover, 0);
+                recoveredUplinkLoans.put(failover, 0);
             }
         }
-        loans = new UplinkFailoverLoans(recoveredLoans);
+        uplinkLoans = new UplinkLoans(recoveredUplinkLoans);
         recovered = true;
         pollBridges(false);
     }
@@ -225,7 +225,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
     private void pollBridges(boolean periodic) {
         var bridges = new TreeSet<>(dependencies.uplinks().bridges());
         bridges.addAll(stateByBridge.keySet());
-        loans.pollsSinceRenewal().keySet().forEach(failover -> bridges.add(failover.bridge()));
+        uplinkLoans.pollsSinceRenewal().keySet().forEach(failover -> bridges.add(failover.bridge()));
         bridges.forEach(bridge -> onUplinkPolled(dependencies.uplinks().inspect(bridge), periodic));
     }
 
@@ -238,7 +238,7 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                                     ? Optional.of(uplink.reason())
                                     : Optional.empty())
                     .ifPresent(reason ->
-                            warnOnce(
+                            warnIfChanged(
                                     "uplink failover is unavailable for guests on %s"
                                             .formatted(uplink.bridge()),
                                     reason));
@@ -251,10 +251,10 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                         // A healthy uplink needs no candidates.
                         uplink.health() == Health.HEALTHY
                                 ? List.of()
-                                : dependencies.candidates().get(),
+                                : dependencies.lenderCandidates().get(),
                         random.nextInt(1, TUNNEL_ID_LIMIT),
                         periodic));
-        applyLoanTransition(loans.onPoll(uplink, periodic));
+        applyUplinkLoanTransition(uplinkLoans.onPoll(uplink, periodic));
     }
 
     private void decide(String bridge, UplinkFailoverInput input) {
@@ -269,9 +269,9 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         transition.commands().forEach(this::execute);
     }
 
-    private void applyLoanTransition(
-            Transition<UplinkFailoverLoans, UplinkFailoverCommand> transition) {
-        loans = transition.state();
+    private void applyUplinkLoanTransition(
+            Transition<UplinkLoans, UplinkFailoverCommand> transition) {
+        uplinkLoans = transition.state();
         transition.commands().forEach(this::execute);
     }
 
@@ -281,39 +281,39 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
                     dependencies
                             .sendToPeer()
                             .accept(
-                                    failover.through(),
+                                    failover.uplinkLender(),
                                     new RequestUplink(failover, requireGateway));
             case UplinkFailoverCommand.ReleaseUplink(var failover) ->
                     dependencies
                             .sendToPeer()
-                            .accept(failover.through(), new UplinkReleased(failover));
+                            .accept(failover.uplinkLender(), new UplinkReleased(failover));
             case UplinkFailoverCommand.Refuse(var failover, var reason) ->
                     dependencies
                             .sendToPeer()
-                            .accept(failover.from(), new UplinkRefused(failover, reason));
+                            .accept(failover.uplinkBorrower(), new UplinkRefused(failover, reason));
             case UplinkFailoverCommand.Prepare(var failover) ->
-                    reportIfFails(dependencies.uplinks().prepare(failover));
+                    reportOnFailure(dependencies.uplinks().prepareReroute(failover));
             case UplinkFailoverCommand.RerouteGuests(var failover) ->
-                    reportIfFails(dependencies.uplinks().rerouteGuests(failover));
+                    reportOnFailure(dependencies.uplinks().rerouteGuests(failover));
             case UplinkFailoverCommand.RestoreGuestRoute(var bridge) ->
-                    reportIfFails(dependencies.uplinks().restoreGuestRoute(bridge));
-            case UplinkFailoverCommand.EndLoan(var failover) ->
-                    reportIfFails(dependencies.uplinks().endLoan(failover));
-            case UplinkFailoverCommand.Lend(var failover) ->
-                    reportIfFails(
+                    reportOnFailure(dependencies.uplinks().restoreGuestRoute(bridge));
+            case UplinkFailoverCommand.StopLendingUplink(var failover) ->
+                    reportOnFailure(dependencies.uplinks().stopLendingUplink(failover));
+            case UplinkFailoverCommand.LendUplink(var failover) ->
+                    reportOnFailure(
                             dependencies
                                     .uplinks()
-                                    .lend(failover)
+                                    .lendUplink(failover)
                                     .thenRun(() ->
                                             dependencies
                                                     .sendToPeer()
                                                     .accept(
-                                                            failover.from(),
+                                                            failover.uplinkBorrower(),
                                                             new TunnelOpened(failover))));
         }
     }
 
-    private void reportIfFails(CompletionStage<Void> operation) {
+    private void reportOnFailure(CompletionStage<Void> operation) {
         var self = getContext().getSelf();
         operation.whenComplete((_, failure) -> {
             if (failure != null) {

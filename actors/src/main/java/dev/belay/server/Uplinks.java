@@ -30,7 +30,7 @@ public interface Uplinks {
     CompletionStage<List<UplinkFailover>> existingFailovers();
 
     /** Prepares for {@link #rerouteGuests} without affecting the guests. */
-    CompletionStage<Void> prepare(UplinkFailover failover);
+    CompletionStage<Void> prepareReroute(UplinkFailover failover);
 
     /**
      * Routes the traffic of the bridge's guests through the lender. A repeated call also reroutes
@@ -42,7 +42,7 @@ public interface Uplinks {
     CompletionStage<Void> restoreGuestRoute(String bridge);
 
     /** Connects the borrowing server's guests to this server's bridge. */
-    CompletionStage<Void> lend(UplinkFailover failover);
+    CompletionStage<Void> lendUplink(UplinkFailover failover);
 
-    CompletionStage<Void> endLoan(UplinkFailover failover);
+    CompletionStage<Void> stopLendingUplink(UplinkFailover failover);
 }

@@ -4,7 +4,7 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.Failover;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
@@ -52,7 +52,7 @@ public final class VmEntity
             implements Message {}
 
     /** A request together with the identity of the requester. */
-    public record AuditedRequest(@WireName("by") RequestAudited audit, Request request)
+    public record AuditedRequest(@WireName("by") AuditRecord audit, Request request)
             implements Message {}
 
     /** An input that needs no reply. It comes from a server or from a server's entity. */
@@ -78,7 +78,7 @@ public final class VmEntity
      * and has to check the VM's state.
      */
     private record PendingSwitchover(VmState.Lockstep pair, ActorRef<Reply<VmState>> replyTo) {
-        boolean isDecided(VmState state) {
+        boolean hasPairEnded(VmState state) {
             return !(state instanceof VmState.Lockstep lockstep
                     && lockstep.primary().equals(pair.primary())
                     && lockstep.secondary().equals(pair.secondary()));
@@ -121,9 +121,9 @@ public final class VmEntity
      * The audit record of the pending switchover. It is kept here until the handover persists an
      * event.
      */
-    private Optional<RequestAudited> switchoverAudit = Optional.empty();
+    private Optional<AuditRecord> switchoverAudit = Optional.empty();
 
-    private List<Failover.Step> failoverSteps = List.of();
+    private List<Failover.Step> unreportedFailoverSteps = List.of();
 
     private boolean receivedMessageSinceLastTick = true;
 
@@ -131,13 +131,13 @@ public final class VmEntity
      * The inputs of the last tick, if that tick had no effect. Later ticks skip the state machine
      * while these inputs are unchanged.
      */
-    private Optional<TickInputs> lastNoOpTick = Optional.empty();
+    private Optional<TickConditions> lastNoOpTick = Optional.empty();
 
     /**
      * The state and view are compared by identity, because they remain the same instances until
      * something changes.
      */
-    private record TickInputs(VmState state, ClusterView view) {
+    private record TickConditions(VmState state, ClusterView view) {
         boolean isUnchanged(VmState currentState, ClusterView currentView) {
             return state == currentState && view == currentView;
         }
@@ -176,11 +176,11 @@ public final class VmEntity
         var view = environment.view();
         var decisionContext =
                 new VmDecisionContext(
-                        Instant.now(), environment.self().value(), view, failoverSteps);
+                        Instant.now(), environment.self().value(), view, unreportedFailoverSteps);
         var decision = VmStateMachine.decide(state, decisionContext, input);
         if (input instanceof VmInput.Tick) {
             lastNoOpTick =
-                    isNoOp(decision) ? Optional.of(new TickInputs(state, view)) : Optional.empty();
+                    isNoOp(decision) ? Optional.of(new TickConditions(state, view)) : Optional.empty();
         }
         return decision;
     }
@@ -200,13 +200,13 @@ public final class VmEntity
             if (action instanceof VmAction.ReplicaCommand command
                     && (command instanceof VmAction.GoSolo
                             || command instanceof VmAction.StartReplica)) {
-                failoverSteps =
+                unreportedFailoverSteps =
                         List.of(
                                 new Failover.Step(
                                         Instant.now(),
                                         environment.self().value(),
                                         "committed the decision and notified "
-                                                + command.runRight().server(),
+                                                + command.replicaId().server(),
                                         Math.round(elapsed.toNanos() / 1e6)));
             }
         }
@@ -214,13 +214,13 @@ public final class VmEntity
 
     @Override
     protected void onRecovered(VmState state) {
-        environment.setCoordinator(name, true);
+        environment.setCoordinatedLocally(name, true);
         timers.startTimerWithFixedDelay(new TimerFired(new VmInput.Tick()), TICK_INTERVAL);
     }
 
     @Override
     protected void onStop() {
-        environment.setCoordinator(name, false);
+        environment.setCoordinatedLocally(name, false);
     }
 
     @Override
@@ -262,7 +262,7 @@ public final class VmEntity
 
     /** Resends unacknowledged actions, and reruns the state machine if its inputs have changed. */
     private Effect<Object, VmState> onTick(VmState state, VmInput.Tick tick) {
-        replayIfBehind(environment.lastSequenceNr(persistenceId().id()));
+        restartIfBehind(environment.lastSequenceNr(persistenceId().id()));
         boolean receivedNoMessages = !receivedMessageSinceLastTick;
         receivedMessageSinceLastTick = false;
         if (VmPendingActions.isIdle(state)) {
@@ -271,9 +271,9 @@ public final class VmEntity
             }
             return Effect().none();
         }
-        dispatchPending(state);
+        dispatchPendingActions(state);
         return lastNoOpTick
-                        .filter(inputs -> inputs.isUnchanged(state, environment.view()))
+                        .filter(conditions -> conditions.isUnchanged(state, environment.view()))
                         .isPresent()
                 ? Effect().none()
                 : process(state, tick);
@@ -310,7 +310,7 @@ public final class VmEntity
     @Override
     protected void onPersisted(VmState state) {
         completeSwitchovers(
-                switchover -> switchover.isDecided(state), switchover -> switchover.outcome(state));
+                switchover -> switchover.hasPairEnded(state), switchover -> switchover.outcome(state));
     }
 
     private void completeSwitchovers(
@@ -330,12 +330,12 @@ public final class VmEntity
         switch (action) {
             case VmAction.ScheduleBackOffEnd(var delay, var epoch) ->
                     scheduleOnce(action, delay, new TimerFired(new VmInput.BackOffElapsed(epoch)));
-            case VmAction.ScheduleVouchExpiry(var peer) ->
+            case VmAction.ScheduleDeadlineExtensionExpiry(var peer) ->
                     scheduleOnce(
                             action,
-                            LeaseTerms.vouchExpiryWait(environment.longestLeaseWait()),
-                            new TimerFired(new VmInput.PeerVouchExpired(peer)));
-            case VmAction.ScheduleStabilized(var delay, var epoch) ->
+                            LeaseTerms.maxRunTimeAfterPeerExit(environment.longestLeaseExpiryWait()),
+                            new TimerFired(new VmInput.DeadlineExtensionExpired(peer)));
+            case VmAction.ScheduleFailureCountReset(var delay, var epoch) ->
                     scheduleOnce(action, delay, new TimerFired(new VmInput.Stabilized(epoch)));
             case VmAction.ScheduleSyncTimeout(var timeout, var secondary) ->
                     scheduleOnce(
@@ -372,7 +372,7 @@ public final class VmEntity
     @Override
     protected String summarize(Object value) {
         return switch (value) {
-            case VmState state -> VmExplanation.name(state);
+            case VmState state -> VmExplanation.stateName(state);
             case VmInput.Create _,
                     VmInput.CreateWithDisks _,
                     VmInput.ChangeSpec _,

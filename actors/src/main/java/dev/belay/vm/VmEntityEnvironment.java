@@ -22,12 +22,12 @@ public interface VmEntityEnvironment {
      * Returns how long to wait until any server's lease (its permission to run VMs) has certainly
      * expired. This is the longest known lease duration plus a safety margin (safety.md 13, 14).
      */
-    Duration longestLeaseWait();
+    Duration longestLeaseExpiryWait();
 
     /**
      * Records whether this node is now the VM's coordinator, meaning that it runs the VM's entity.
      */
-    void setCoordinator(VmName vm, boolean isLocal);
+    void setCoordinatedLocally(VmName vm, boolean isLocal);
 
     /**
      * Sends the action to its recipient. Delivery is not guaranteed, so the entity repeats the

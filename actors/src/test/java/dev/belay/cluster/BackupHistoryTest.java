@@ -26,13 +26,13 @@ class BackupHistoryTest {
                         new VmEvent.VmCreated(CREATED_AT, Samples.SPEC, DesiredState.RUNNING)));
     }
 
-    private BackupContext context(String target, BackupOptions options) {
-        return history.contextFor(Samples.SPEC, target + "/new", options).orElseThrow();
+    private BackupContext context(String targetDirectory, BackupOptions options) {
+        return history.contextFor(Samples.SPEC, targetDirectory + "/new", options).orElseThrow();
     }
 
     /** These IDs must never change, because existing backups contain them. */
     @Test
-    void derivedIdsAreStable() {
+    void clusterIdAndVmIdAreStable() {
         createVm(7);
         var context = context("/b", BackupOptions.DAILY);
         assertThat(context.clusterId()).isEqualTo("22cd061e-a75b-30d5-ab09-261e4613bf8e");
@@ -53,13 +53,13 @@ class BackupHistoryTest {
                                 new BackupAttempt(
                                         CREATED_AT, CREATED_AT, Optional.of("/b/old"), ""))));
         var original = context("/b", BackupOptions.DAILY);
-        assertThat(original.recorded()).containsExactly("old");
-        assertThat(context("/other", BackupOptions.DAILY).recorded()).isEmpty();
-        assertThat(context("/b", new BackupOptions("manual", false)).recorded()).isEmpty();
+        assertThat(original.recordedBackupNames()).containsExactly("old");
+        assertThat(context("/other", BackupOptions.DAILY).recordedBackupNames()).isEmpty();
+        assertThat(context("/b", new BackupOptions("manual", false)).recordedBackupNames()).isEmpty();
 
         createVm(9);
         var recreated = context("/b", BackupOptions.DAILY);
-        assertThat(recreated.recorded()).isEmpty();
+        assertThat(recreated.recordedBackupNames()).isEmpty();
         assertThat(recreated.clusterId()).isEqualTo(original.clusterId());
         assertThat(recreated.vmId()).isNotEqualTo(original.vmId());
     }

@@ -43,7 +43,7 @@ class BackupOwnersTest {
                         new VmEvent.VmCreated(EVENT_TIME, spec, DesiredState.STOPPED)));
     }
 
-    private void backUpAndDelete(VmSpec spec) {
+    private void createBackUpAndDeleteVm(VmSpec spec) {
         createVm(spec);
         owners.apply(
                 new BackupPlanEvent.BackupsPlanned(
@@ -62,31 +62,31 @@ class BackupOwnersTest {
         assertThat(owners.ownersWithBackups())
                 .containsExactly(owners.findByName(WEB).orElseThrow());
         assertThat(owners.ownersWithBackups().getFirst().deletedAt()).isEmpty();
-        assertThat(owners.hasInheritedSchedule(WEB)).isFalse();
+        assertThat(owners.isScheduleLeftByUnrelatedVm(WEB)).isFalse();
     }
 
     @Test
     void newVmDoesNotOwnOldBackupsJustByReusingNameAndOneDisk() {
-        backUpAndDelete(SPEC);
+        createBackUpAndDeleteVm(SPEC);
         var oldDisk =
                 new DiskSpec(
                         "data", DiskKind.MIRRORED, Optional.of("/b/web-1/data.qcow2"), "qcow2", 64);
-        var sameNameVm = SPEC.withDisks(List.of(ROOT, oldDisk));
-        createVm(sameNameVm);
+        var sameNameSpec = SPEC.withDisks(List.of(ROOT, oldDisk));
+        createVm(sameNameSpec);
 
-        assertThat(owners.findByName(WEB).orElseThrow().backups()).isEmpty();
+        assertThat(owners.findByName(WEB).orElseThrow().diskNamesByBackup()).isEmpty();
         assertThat(owners.ownersWithBackups().getFirst().deletedAt()).isPresent();
-        assertThat(owners.hasInheritedSchedule(WEB)).isTrue();
+        assertThat(owners.isScheduleLeftByUnrelatedVm(WEB)).isTrue();
         assertThat(
-                        history.contextFor(sameNameVm, "/b/web-2", BackupOptions.DAILY)
+                        history.contextFor(sameNameSpec, "/b/web-2", BackupOptions.DAILY)
                                 .orElseThrow()
-                                .images())
+                                .sourceImages())
                 .isEmpty();
     }
 
     @Test
     void restoredVmKeepsBackups() {
-        backUpAndDelete(SPEC);
+        createBackUpAndDeleteVm(SPEC);
         createVm(SPEC.withDisks(List.of(ROOT.withPath("/b/web-1/root.qcow2"))));
 
         assertOwnershipKept();
@@ -94,7 +94,7 @@ class BackupOwnersTest {
 
     @Test
     void vmThatInheritsDisksKeepsBackups() {
-        backUpAndDelete(SPEC);
+        createBackUpAndDeleteVm(SPEC);
         createVm(SPEC);
         var disks =
                 new OrphanedDisks(
@@ -113,7 +113,7 @@ class BackupOwnersTest {
                 SPEC.withAdopted(
                         Optional.of(
                                 new AdoptedDomain(AdoptedDomain.Driver.QEMU, "web", "id", "", 0)));
-        backUpAndDelete(adopted);
+        createBackUpAndDeleteVm(adopted);
         createVm(adopted);
 
         assertOwnershipKept();

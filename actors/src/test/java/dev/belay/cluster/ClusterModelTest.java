@@ -33,9 +33,9 @@ class ClusterModelTest {
             append("cluster|cluster", event);
         }
 
-        void append(String id, Object event) {
+        void append(String persistenceId, Object event) {
             long offset = entries.size() + 1L;
-            entries.add(new Entry(offset, id, offset, event));
+            entries.add(new Entry(offset, persistenceId, offset, event));
             listener.run();
         }
 
@@ -54,7 +54,7 @@ class ClusterModelTest {
         }
 
         @Override
-        public Runnable onAppend(Runnable newListener) {
+        public Runnable addAppendListener(Runnable newListener) {
             listener = newListener;
             return () -> {};
         }
@@ -66,7 +66,7 @@ class ClusterModelTest {
      */
     private static ClusterEvent disarmedEvent(long disarmNumber) {
         var at = Instant.now().plus(Duration.ofDays(2));
-        return new ClusterEvent.ClusterDisarmed(
+        return new ClusterEvent.FailoverDisarmed(
                 at, disarmNumber, new DisarmPeriod(at, DISARM_DURATION, "ada", "new switch"));
     }
 
@@ -92,7 +92,7 @@ class ClusterModelTest {
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> model.vms().keySet().equals(Set.of(web, stoppedVm)));
             assertThat(model.activeVms()).containsOnlyKeys(web);
-            assertThat(model.view().claims())
+            assertThat(model.view().memoryClaims())
                     .singleElement()
                     .satisfies(claim -> assertThat(claim.vm()).isEqualTo(web));
         }
@@ -107,13 +107,13 @@ class ClusterModelTest {
             feed.append("vm|vm-" + vm, createdEvent(new VmName("vm-" + vm), DesiredState.STOPPED));
         }
         try (var model = new ClusterModel(feed, new DisarmCountdown())) {
-            assertThat(model.hasRead(1)).isFalse();
+            assertThat(model.hasReadUpTo(1)).isFalse();
             model.start();
 
-            await().atMost(Duration.ofSeconds(60)).until(() -> model.hasRead(5));
+            await().atMost(Duration.ofSeconds(60)).until(() -> model.hasReadUpTo(5));
 
             assertThat(model.vms()).hasSize(5);
-            assertThat(model.hasRead(6)).isFalse();
+            assertThat(model.hasReadUpTo(6)).isFalse();
         }
     }
 
@@ -122,15 +122,15 @@ class ClusterModelTest {
         var feed = new InMemoryFeed();
         try (var model = new ClusterModel(feed, new DisarmCountdown())) {
             model.start();
-            var before = model.view();
+            var initialView = model.view();
             var stoppedVm = new VmName("old");
             feed.append("vm|old", createdEvent(stoppedVm, DesiredState.STOPPED));
             await().atMost(Duration.ofSeconds(60)).until(() -> model.vms().containsKey(stoppedVm));
-            assertThat(model.view()).isSameAs(before);
+            assertThat(model.view()).isSameAs(initialView);
 
             feed.append("vm|web", createdEvent(new VmName("web"), DesiredState.RUNNING));
 
-            await().atMost(Duration.ofSeconds(60)).until(() -> model.view() != before);
+            await().atMost(Duration.ofSeconds(60)).until(() -> model.view() != initialView);
         }
     }
 
@@ -146,8 +146,8 @@ class ClusterModelTest {
             await().atMost(Duration.ofSeconds(60)).until(() -> model.cluster().disarmCount() == 1);
             assertThat(countdown.remainingTime(1)).isEmpty();
 
-            var alpha = Set.of(new ServerName("alpha"));
-            model.updateReachability(alpha, alpha);
+            var onlyAlpha = Set.of(new ServerName("alpha"));
+            model.updateReachability(onlyAlpha, onlyAlpha);
             feed.append(disarmedEvent(2));
 
             await().atMost(Duration.ofSeconds(60))

@@ -17,7 +17,7 @@ class MinorityWaitPolicyTest {
      * Polls the policy once per simulated second and returns the last result. The simulated node is
      * in the minority and hosts VMs.
      */
-    private boolean isWaitingAfter(boolean hasQuorum, long seconds) {
+    private boolean pollShouldWait(boolean hasQuorum, long seconds) {
         boolean waiting = true;
         for (long end = nowSeconds + seconds; nowSeconds < end; nowSeconds++) {
             waiting = policy.shouldWait(false, true, hasQuorum, Duration.ofSeconds(nowSeconds));
@@ -27,21 +27,21 @@ class MinorityWaitPolicyTest {
 
     @Test
     void waitsIndefinitelyWithoutQuorum() {
-        assertThat(isWaitingAfter(false, 100_000)).isTrue();
+        assertThat(pollShouldWait(false, 100_000)).isTrue();
     }
 
     @Test
     void stopsWaitingAfterTimeoutOnceQuorumIsReachable() {
-        isWaitingAfter(false, 100);
-        assertThat(isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
-        assertThat(isWaitingAfter(true, 2)).isFalse();
+        pollShouldWait(false, 100);
+        assertThat(pollShouldWait(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
+        assertThat(pollShouldWait(true, 2)).isFalse();
     }
 
     @Test
     void timeoutRestartsWhenQuorumIsLostAgain() {
-        isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS);
-        isWaitingAfter(false, 1);
-        assertThat(isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
+        pollShouldWait(true, REJOIN_TIMEOUT_SECONDS);
+        pollShouldWait(false, 1);
+        assertThat(pollShouldWait(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
     }
 
     /**
@@ -50,13 +50,13 @@ class MinorityWaitPolicyTest {
      */
     @Test
     void earlierPartitionDoesNotCountTowardTimeout() {
-        isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS);
+        pollShouldWait(true, REJOIN_TIMEOUT_SECONDS);
         nowSeconds += 1_000;
-        assertThat(isWaitingAfter(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
+        assertThat(pollShouldWait(true, REJOIN_TIMEOUT_SECONDS)).isTrue();
     }
 
     @Test
-    void waitsOnlyInMinorityThatHostsVms() {
+    void doesNotWaitOnMajoritySideOrWithoutVms() {
         var now = Duration.ofSeconds(nowSeconds);
         assertThat(policy.shouldWait(true, true, false, now)).isFalse();
         assertThat(policy.shouldWait(false, false, false, now)).isFalse();

@@ -89,16 +89,16 @@ class PartitionViewTest {
                         CHARLIE);
         for (var self : VOTERS) {
             var view = new PartitionView(self, FOUR_NODES, VOTERS, brokenLink);
-            assertThat(view.shouldKeep(ALPHA, true)).isTrue();
-            assertThat(view.shouldKeep(BRAVO, true)).isFalse();
-            assertThat(view.shouldKeep(WITNESS, true)).isTrue();
-            assertThat(view.shouldKeep(BRAVO, false)).isTrue();
+            assertThat(view.shouldSpareFromDowning(ALPHA, true)).isTrue();
+            assertThat(view.shouldSpareFromDowning(BRAVO, true)).isFalse();
+            assertThat(view.shouldSpareFromDowning(WITNESS, true)).isTrue();
+            assertThat(view.shouldSpareFromDowning(BRAVO, false)).isTrue();
             assertThat(view.isReachedByMajoritySide(CHARLIE)).isFalse();
         }
     }
 
     @Test
-    void isolatedNodeConsidersNoNodeReachedByMajority() {
+    void isolatedNodeDoesNotAssumeThatMajorityReachesAnyNode() {
         var view =
                 new PartitionView(ALPHA, VOTERS, VOTERS, unreachable(ALPHA, BRAVO, ALPHA, WITNESS));
         assertThat(view.isReachedByMajoritySide(ALPHA)).isFalse();
@@ -125,9 +125,9 @@ class PartitionViewTest {
                         BRAVO, ALPHA, WITNESS, CHARLIE, BRAVO, CHARLIE, WITNESS);
         var majority = new PartitionView(WITNESS, FOUR_NODES, VOTERS, split);
         assertThat(majority.localSide()).containsExactlyInAnyOrder(WITNESS, BRAVO);
-        assertThat(majority.isMajority()).isTrue();
+        assertThat(majority.isLocalSideMajority()).isTrue();
         var minority = new PartitionView(ALPHA, FOUR_NODES, VOTERS, split);
         assertThat(minority.localSide()).containsExactlyInAnyOrder(ALPHA, CHARLIE);
-        assertThat(minority.isMajority()).isFalse();
+        assertThat(minority.isLocalSideMajority()).isFalse();
     }
 }

@@ -20,42 +20,42 @@ class ReconnectingServersTest {
     void reconnectingStateExpiresAfterGracePeriod() {
         probeSucceeds("41", 0);
         probeFails(ConnectResult.SILENT, 1);
-        assertThat(isReconnecting(1)).isFalse();
+        assertThat(isReconnectingAtSecond(1)).isFalse();
 
         for (int second = 2; second <= 7; second++) {
             probeSucceeds("41", second);
-            assertThat(isReconnecting(second)).as("at %d s", second).isTrue();
+            assertThat(isReconnectingAtSecond(second)).as("at %d s", second).isTrue();
         }
-        assertThat(servers.contains("192.0.2.12", Duration.ofSeconds(7))).isFalse();
+        assertThat(servers.isInGracePeriod("192.0.2.12", Duration.ofSeconds(7))).isFalse();
 
         probeSucceeds("41", 8);
-        assertThat(isReconnecting(8)).isFalse();
+        assertThat(isReconnectingAtSecond(8)).isFalse();
     }
 
     @Test
     void serverThatAlwaysRepliedIsNotReconnecting() {
         probeSucceeds("41", 0);
         probeSucceeds("41", 1);
-        assertThat(isReconnecting(1)).isFalse();
+        assertThat(isReconnectingAtSecond(1)).isFalse();
     }
 
     @Test
-    void flappingServerGetsOneGracePeriodUntilHeartbeatArrives() {
+    void flappingServerGetsNewGracePeriodOnlyAfterHeartbeat() {
         probeSucceeds("41", 0);
         probeFails(ConnectResult.SILENT, 1);
         probeSucceeds("41", 2);
         probeFails(ConnectResult.SILENT, 6);
-        assertThat(isReconnecting(6)).as("the server may only be slow").isTrue();
+        assertThat(isReconnectingAtSecond(6)).as("the server may only be slow").isTrue();
         probeSucceeds("41", 7);
-        assertThat(isReconnecting(8)).isFalse();
+        assertThat(isReconnectingAtSecond(8)).isFalse();
 
         servers.onHeartbeat(ALPHA_ADDRESS);
         probeFails(ConnectResult.SILENT, 9);
         probeSucceeds("41", 10);
-        assertThat(isReconnecting(10)).isTrue();
+        assertThat(isReconnectingAtSecond(10)).isTrue();
 
         servers.onHeartbeat(ALPHA_ADDRESS);
-        assertThat(isReconnecting(10)).isFalse();
+        assertThat(isReconnectingAtSecond(10)).isFalse();
     }
 
     /**
@@ -67,7 +67,7 @@ class ReconnectingServersTest {
         probeSucceeds("41", 0);
         probeFails(ConnectResult.SILENT, 1);
         probeSucceeds("42", 2);
-        assertThat(isReconnecting(2)).isFalse();
+        assertThat(isReconnectingAtSecond(2)).isFalse();
     }
 
     /** The run ID is the PID, which can repeat after a restart in a container. */
@@ -77,7 +77,7 @@ class ReconnectingServersTest {
         probeFails(ConnectResult.REFUSED, 1);
         probeFails(ConnectResult.SILENT, 2);
         probeSucceeds("1", 3);
-        assertThat(isReconnecting(3)).isFalse();
+        assertThat(isReconnectingAtSecond(3)).isFalse();
     }
 
     private void probeSucceeds(String runId, int second) {
@@ -92,7 +92,7 @@ class ReconnectingServersTest {
         servers.onProbeResult(ALPHA_ADDRESS, result, Optional.empty(), Duration.ofSeconds(second));
     }
 
-    private boolean isReconnecting(int second) {
-        return servers.contains(ALPHA_ADDRESS, Duration.ofSeconds(second));
+    private boolean isReconnectingAtSecond(int second) {
+        return servers.isInGracePeriod(ALPHA_ADDRESS, Duration.ofSeconds(second));
     }
 }

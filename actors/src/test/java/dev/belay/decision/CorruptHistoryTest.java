@@ -1,8 +1,8 @@
 package dev.belay.decision;
 
-import static dev.belay.decision.Samples.AT;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static org.assertj.core.api.Assertions.assertThatIllegalStateException;
 
 import dev.belay.decision.server.ServerEvent;
@@ -24,13 +24,13 @@ class CorruptHistoryTest {
         assertThatIllegalStateException()
                 .isThrownBy(() ->
                         VmEventHandler.apply(
-                                VmEventHandler.INITIAL_STATE, new VmEvent.VmStopped(AT)))
+                                VmEventHandler.INITIAL_STATE, new VmEvent.VmStopped(NOW)))
                 .withMessageContaining("VmStopped");
     }
 
     @Test
-    void rejectsFencingProofForUnfencedServer() {
-        var event = new ServerEvent.FencingProved(AT, I2, PROOF);
+    void rejectsFencingProofWhenNoFencingIsInProgress() {
+        var event = new ServerEvent.FencingProved(NOW, INCARNATION_2, LEASE_EXPIRY_PROOF);
         for (var state : List.of(ServerStateMachineTest.LIVE, new ServerState.Unknown())) {
             assertThatIllegalStateException()
                     .isThrownBy(() -> ServerEventApplier.apply(state, event))

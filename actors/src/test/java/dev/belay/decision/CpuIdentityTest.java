@@ -14,38 +14,38 @@ class CpuIdentityTest {
     private static final String INTEL_CPU =
             "Skylake-Server; vendor GenuineIntel; missing hle; TSC 2400000 kHz";
 
-    private static Optional<String> differenceFromIntel(String cpuText) {
+    private static Optional<String> incompatibilityWithIntel(String cpuText) {
         return CpuIdentity.parse(cpuText)
-                .differenceFrom(CpuIdentity.parse(INTEL_CPU), new ServerName("alpha"));
+                .incompatibilityWith(CpuIdentity.parse(INTEL_CPU), new ServerName("alpha"));
     }
 
     @Test
-    void describesEachDifference() {
+    void describesEachIncompatibility() {
         assertThat(
-                        differenceFromIntel(INTEL_CPU.replace("GenuineIntel", "AuthenticAMD"))
+                        incompatibilityWithIntel(INTEL_CPU.replace("GenuineIntel", "AuthenticAMD"))
                                 .orElseThrow())
                 .contains("AuthenticAMD but alpha has GenuineIntel");
-        assertThat(differenceFromIntel(INTEL_CPU.replace("hle", "avx512f hle")).orElseThrow())
+        assertThat(incompatibilityWithIntel(INTEL_CPU.replace("hle", "avx512f hle")).orElseThrow())
                 .contains("avx512f")
                 .doesNotContain("hle");
-        assertThat(differenceFromIntel(INTEL_CPU.replace("; missing hle", "")).orElseThrow())
+        assertThat(incompatibilityWithIntel(INTEL_CPU.replace("; missing hle", "")).orElseThrow())
                 .contains("hle");
-        assertThat(differenceFromIntel(INTEL_CPU.replace("2400000", "2400601")).orElseThrow())
+        assertThat(incompatibilityWithIntel(INTEL_CPU.replace("2400000", "2400601")).orElseThrow())
                 .contains("2400601 kHz", "tsc-frequency");
     }
 
-    private static Optional<QemuInfo> amdServer(String model, String suffix) {
+    private static Optional<QemuInfo> amdServer(String model, String cpuDetails) {
         return Optional.of(
                 new QemuInfo(
                         "11.1.4",
                         "pc",
                         "kvm",
-                        model + "; vendor AuthenticAMD" + suffix,
+                        model + "; vendor AuthenticAMD" + cpuDetails,
                         Optional.empty()));
     }
 
     @Test
-    void commonLevelIsLowestServerLevelUnlessAnyServerHasCustomModel() {
+    void commonCpuLevelIsLowestUnlessAnyServerHasCustomModel() {
         var v3 = amdServer("default", "; level x86-64-v3; host 1");
         var v2 = amdServer("default", "; level x86-64-v2; host 2");
 
@@ -67,31 +67,31 @@ class CpuIdentityTest {
         var v2Cpu = CpuIdentity.parse("default; vendor AuthenticAMD; level x86-64-v2; host 2");
 
         assertThat(CpuIdentity.parse(v3Cpu.text())).isEqualTo(v3Cpu);
-        assertThat(v2Cpu.differenceFrom(v3Cpu, alpha, "x86-64-v2")).isEmpty();
-        assertThat(v2Cpu.differenceFrom(v3Cpu, alpha, "x86-64-v3").orElseThrow())
+        assertThat(v2Cpu.incompatibilityWith(v3Cpu, alpha, "x86-64-v2")).isEmpty();
+        assertThat(v2Cpu.incompatibilityWith(v3Cpu, alpha, "x86-64-v3").orElseThrow())
                 .contains("x86-64-v3");
-        assertThat(v3Cpu.differenceFrom(v2Cpu, alpha, "host").orElseThrow())
+        assertThat(v3Cpu.incompatibilityWith(v2Cpu, alpha, "host").orElseThrow())
                 .contains("identical CPUs");
         assertThat(
                         CpuIdentity.parse(INTEL_CPU)
-                                .differenceFrom(v3Cpu, alpha, "x86-64-v2")
+                                .incompatibilityWith(v3Cpu, alpha, "x86-64-v2")
                                 .orElseThrow())
                 .contains("vendor");
     }
 
     @Test
     void ignoresTscCalibrationNoise() {
-        assertThat(differenceFromIntel(INTEL_CPU.replace("2400000", "2400600"))).isEmpty();
+        assertThat(incompatibilityWithIntel(INTEL_CPU.replace("2400000", "2400600"))).isEmpty();
     }
 
     @Test
     void comparesOnlyModelWhenNodeReportsNoDetails() {
-        assertThat(differenceFromIntel("Skylake-Server")).isEmpty();
-        assertThat(differenceFromIntel("EPYC").orElseThrow()).contains("model EPYC");
+        assertThat(incompatibilityWithIntel("Skylake-Server")).isEmpty();
+        assertThat(incompatibilityWithIntel("EPYC").orElseThrow()).contains("model EPYC");
     }
 
     @Test
-    void parsesOwnTextEvenWhenTruncated() {
+    void parsesCompleteAndTruncatedText() {
         var random = new Random(47);
         var models = List.of("default", "host (Xeon(R) @ 2.40GHz)", "a; vendor b", "max,-sse4.1");
         for (int run = 0; run < 1000; run++) {

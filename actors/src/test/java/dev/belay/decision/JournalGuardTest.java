@@ -2,11 +2,11 @@ package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.server.ServerEvent;
@@ -14,7 +14,7 @@ import dev.belay.decision.server.ServerStateMachineTest;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -24,42 +24,42 @@ import org.junit.jupiter.api.Test;
  * replica each command targets.
  */
 class JournalGuardTest {
-    private static final JournalGuard ALPHA_GUARD = new JournalGuard.Grants(ALPHA, I2);
-    private static final JournalGuard BETA_GUARD = new JournalGuard.Grants(BETA, I1);
+    private static final JournalGuard ALPHA_GUARD = new JournalGuard.Grants(ALPHA, INCARNATION_2);
+    private static final JournalGuard BETA_GUARD = new JournalGuard.Grants(BETA, INCARNATION_1);
 
     @Test
-    void grantIsGuardedByTargetIncarnation() {
-        assertThat(new VmEvent.RunRightGranted(AT, ALPHA_REPLICA).guards())
+    void grantEventsAreGuardedByIncarnationOfTargetServer() {
+        assertThat(new VmEvent.StartGranted(NOW, ALPHA_REPLICA).guards())
                 .containsExactly(ALPHA_GUARD);
-        assertThat(new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA).guards())
+        assertThat(new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA).guards())
                 .containsExactly(BETA_GUARD);
-        assertThat(new VmEvent.LockstepReached(AT, ALPHA_REPLICA, BETA_REPLICA).guards())
+        assertThat(new VmEvent.LockstepReached(NOW, ALPHA_REPLICA, BETA_REPLICA).guards())
                 .containsExactly(ALPHA_GUARD, BETA_GUARD);
-        assertThat(new VmEvent.SoloGranted(AT, BETA_REPLICA, ALPHA_REPLICA, "reason").guards())
+        assertThat(new VmEvent.SoloGranted(NOW, BETA_REPLICA, ALPHA_REPLICA, "reason").guards())
                 .containsExactly(BETA_GUARD);
     }
 
     @Test
     void fencingAndAdmissionEventsCarryGuards() {
-        assertThat(new ServerEvent.ServerFenced(AT, ALPHA, I2, List.of()).guards())
-                .containsExactly(new JournalGuard.Fences(ALPHA, I2));
-        assertThat(new ServerEvent.ServerAdmitted(AT, ServerStateMachineTest.SERVER).guards())
-                .containsExactly(new JournalGuard.Admits(ALPHA, I2));
+        assertThat(new ServerEvent.FencingBegan(NOW, ALPHA, INCARNATION_2, List.of()).guards())
+                .containsExactly(new JournalGuard.Fences(ALPHA, INCARNATION_2));
+        assertThat(new ServerEvent.ServerAdmitted(NOW, ServerStateMachineTest.SERVER).guards())
+                .containsExactly(new JournalGuard.Admits(ALPHA, INCARNATION_2));
     }
 
-    private static void assertTargets(RunRight runRight, VmAction.ReplicaCommand command) {
-        assertThat(command.runRight()).as("%s", command).isEqualTo(runRight);
+    private static void assertTargets(ReplicaId replicaId, VmAction.ReplicaCommand command) {
+        assertThat(command.replicaId()).as("%s", command).isEqualTo(replicaId);
     }
 
     @Test
-    void commandCarriesRunRightOfReceivingReplica() {
+    void commandCarriesIdOfReceivingReplica() {
         assertTargets(
                 BETA_REPLICA,
                 new VmAction.PrepareSecondary(
                         BETA_REPLICA,
                         ALPHA_REPLICA,
                         PairPurpose.LOCKSTEP,
-                        Samples.PAIR_SPEC,
+                        Samples.LOCKSTEP_SPEC,
                         DiskHistory.NONE));
         assertTargets(BETA_REPLICA, new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
         assertTargets(

@@ -14,7 +14,7 @@ class QemuVersionsTest {
             int left = 200 + random.nextInt(2000);
             int right = left + random.nextInt(-200, 200);
             assertThat(QemuVersions.isNewer(version(left), version(right))).isEqualTo(left > right);
-            assertThat(QemuVersions.isSameSeries(version(left), version(right)))
+            assertThat(QemuVersions.isSameMinorVersion(version(left), version(right)))
                     .isEqualTo(left / 12 == right / 12);
         }
     }

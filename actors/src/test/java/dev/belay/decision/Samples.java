@@ -16,7 +16,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -32,40 +32,40 @@ import java.util.Optional;
 /**
  * Shared fixtures for the state machine tests. {@code I1} to {@code I3} are incarnations (a
  * server's generation numbers). A replica is one VM's process on one server, and is identified by
- * its {@link RunRight}. {@code E6} to {@code E8} are epochs, which number a VM's replicas.
+ * its {@link ReplicaId}. {@code E6} to {@code E8} are epochs, which number a VM's replicas.
  */
 public final class Samples {
-    public static final Instant AT = Instant.parse("2026-11-01T12:00:00Z");
+    public static final Instant NOW = Instant.parse("2026-11-01T12:00:00Z");
     public static final ServerName ALPHA = new ServerName("alpha");
     public static final ServerName BETA = new ServerName("beta");
     public static final ServerName GAMMA = new ServerName("gamma");
     public static final VmName WEB = new VmName("web");
-    public static final Incarnation I1 = new Incarnation(1);
-    public static final Incarnation I2 = new Incarnation(2);
-    public static final Incarnation I3 = new Incarnation(3);
-    public static final Epoch E6 = new Epoch(6);
-    public static final Epoch E7 = new Epoch(7);
-    public static final Epoch E8 = new Epoch(8);
+    public static final Incarnation INCARNATION_1 = new Incarnation(1);
+    public static final Incarnation INCARNATION_2 = new Incarnation(2);
+    public static final Incarnation INCARNATION_3 = new Incarnation(3);
+    public static final Epoch EPOCH_6 = new Epoch(6);
+    public static final Epoch EPOCH_7 = new Epoch(7);
+    public static final Epoch EPOCH_8 = new Epoch(8);
     public static final int MEMORY_MIB = 1024;
     public static final VmSpec SPEC = spec(WEB);
-    public static final RunRight ALPHA_REPLICA = runRight(E7, ALPHA, I2);
-    public static final RunRight BETA_REPLICA = runRight(E8, BETA, I1);
+    public static final ReplicaId ALPHA_REPLICA = replicaId(EPOCH_7, ALPHA, INCARNATION_2);
+    public static final ReplicaId BETA_REPLICA = replicaId(EPOCH_8, BETA, INCARNATION_1);
     public static final PairAddress PAIR_ADDRESS = new PairAddress("10.0.0.2", 1, 2, List.of());
 
     /** A VM at level RESTART with one mirrored disk. */
     public static final VmSpec MIRROR_SPEC = spec(WEB, DiskKind.MIRRORED);
 
     /** A VM at level SYSTEM (lockstep) with one mirrored disk. */
-    public static final VmSpec PAIR_SPEC = MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM);
+    public static final VmSpec LOCKSTEP_SPEC = MIRROR_SPEC.atLevel(ProtectionLevel.SYSTEM);
 
     public static final PairAddress MIRROR_ADDRESS = PairAddress.forMirror("10.0.0.2", 2);
-    public static final PairAddress TARGET_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);
-    public static final FencingProof PROOF =
-            new FencingProof(FencingProof.Kind.LEASE, "waited", AT);
+    public static final PairAddress MIGRATION_ADDRESS = PairAddress.forMigration("10.0.0.2", 1, 2);
+    public static final FencingProof LEASE_EXPIRY_PROOF =
+            new FencingProof(FencingProof.Kind.LEASE, "waited", NOW);
 
     public static final QemuInfo QEMU =
             new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
-    public static final QemuInfo OTHER_QEMU =
+    public static final QemuInfo OLDER_QEMU =
             new QemuInfo("9.2.0", "pc-i440fx-9.2", "kvm", "default", Optional.empty());
 
     public static final Component NO_CARRIER =
@@ -73,20 +73,20 @@ public final class Samples {
                     Component.Kind.UPLINK, "br0", Component.Health.FAILED, "eth0 has no carrier");
 
     /** Both servers are up. Alpha has more free memory, so placement prefers it. */
-    public static final VmDecisionContext BOTH_UP =
-            context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096));
+    public static final VmDecisionContext BOTH_SERVERS_UP =
+            context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096));
 
     public static final VmDecisionContext ONLY_BETA_UP =
-            context(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
+            context(downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
     public static final VmDecisionContext NO_SERVERS = context();
     public static final DisarmPeriod DISARM_PERIOD =
-            new DisarmPeriod(AT, Duration.ofMinutes(30), "ada", "new switch");
+            new DisarmPeriod(NOW, Duration.ofMinutes(30), "ada", "new switch");
 
     public static final VmDecisionContext FAILOVER_DISARMED =
             withView(
-                    BOTH_UP,
+                    BOTH_SERVERS_UP,
                     new ClusterView(
-                            BOTH_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
+                            BOTH_SERVERS_UP.view().servers(), Optional.of(DISARM_PERIOD), List.of()));
 
     /** Only beta is up, and a higher-priority VM claims all of its free memory. */
     public static final VmDecisionContext BETA_MEMORY_CLAIMED =
@@ -99,19 +99,19 @@ public final class Samples {
 
     /** Alpha is in maintenance, and beta has capacity for its VMs. */
     public static final VmDecisionContext EVACUATING_ALPHA =
-            context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 4096));
+            context(serverInMaintenance(ALPHA, INCARNATION_2, false), upServer(BETA, INCARNATION_1, 4096));
 
     public static final VmDecisionContext EVACUATING_ALPHA_WITH_RESTART =
-            context(serverInMaintenance(ALPHA, I2, true), upServer(BETA, I1, 4096));
+            context(serverInMaintenance(ALPHA, INCARNATION_2, true), upServer(BETA, INCARNATION_1, 4096));
 
     public static final VmDecisionContext EVACUATING_BETA =
-            context(upServer(ALPHA, I2, 8192), serverInMaintenance(BETA, I1, false));
+            context(upServer(ALPHA, INCARNATION_2, 8192), serverInMaintenance(BETA, INCARNATION_1, false));
 
     public static final LeaseTerms LEASE_TERMS =
             new LeaseTerms(Duration.ofSeconds(3), Duration.ofMillis(500), Duration.ofMillis(250));
 
     public static final LeaseTerms LONGER_LEASE_TERMS =
-            new LeaseTerms(Duration.ofSeconds(9), LEASE_TERMS.renewal(), LEASE_TERMS.margin());
+            new LeaseTerms(Duration.ofSeconds(9), LEASE_TERMS.renewalInterval(), LEASE_TERMS.margin());
 
     private Samples() {}
 
@@ -136,49 +136,49 @@ public final class Samples {
                 new VmName(vm), priority, memoryMiB, Placement.ANYWHERE, List.of(excludedServers));
     }
 
-    public static RunRight runRight(Epoch epoch, ServerName server, Incarnation incarnation) {
-        return new RunRight(WEB, epoch, server, incarnation);
+    public static ReplicaId replicaId(Epoch epoch, ServerName server, Incarnation incarnation) {
+        return new ReplicaId(WEB, epoch, server, incarnation);
     }
 
     /** Returns a VM at epoch 7 that has never failed. */
     public static Vm vm(DesiredState desired) {
-        return Vm.create(SPEC, desired, Epoch.NONE).with(E7);
+        return Vm.create(SPEC, desired, Epoch.NONE).withGrantedEpoch(EPOCH_7);
     }
 
     /** Returns a VM whose desired state is RUNNING. */
-    public static Vm enabledVm() {
+    public static Vm vmThatShouldRun() {
         return vm(DesiredState.RUNNING);
     }
 
     /** Returns a VM at level SYSTEM that has run on alpha. */
     public static Vm lockstepVm() {
-        return Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE)
-                .with(E7)
-                .withRunRecorded()
+        return Vm.create(LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                .withGrantedEpoch(EPOCH_7)
+                .withGuestRunRecorded()
                 .withUpToDateDisksOn(ALPHA);
     }
 
     /** Returns a VM at level RESTART that has a mirrored disk and has run on alpha. */
-    public static Vm mirroredVm() {
-        return lockstepVm().with(ProtectionLevel.RESTART);
+    public static Vm vmWithMirroredDisk() {
+        return lockstepVm().withLevel(ProtectionLevel.RESTART);
     }
 
     /** Returns a VM in the middle of its first failover. */
     public static Vm vmInFailover() {
-        return enabledVm()
+        return vmThatShouldRun()
                 .withFailover(
                         new Failover(
                                 1,
                                 "server alpha is down",
                                 ALPHA,
                                 Optional.empty(),
-                                AT,
+                                NOW,
                                 Optional.empty(),
                                 List.of()));
     }
 
     public static VmDecisionContext context(ServerView... servers) {
-        return new VmDecisionContext(AT, "witness", new ClusterView(List.of(servers)));
+        return new VmDecisionContext(NOW, "witness", new ClusterView(List.of(servers)));
     }
 
     public static ServerView upServer(ServerName name, Incarnation incarnation, int freeMiB) {
@@ -213,7 +213,7 @@ public final class Samples {
                 false,
                 8192,
                 8192,
-                Optional.of(new ServerState.Maintenance(AT, restartVms)),
+                Optional.of(new ServerState.Maintenance(NOW, restartVms)),
                 Optional.of(QEMU));
     }
 

@@ -18,7 +18,7 @@ import dev.belay.decision.server.IncarnationInput;
 import dev.belay.decision.server.IncarnationState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class ServerSideInvariants {
     private ServerSideInvariants() {}
 
-    public static void check(
+    public static void checkReplicaTransition(
             ReplicaState before,
             ReplicaContext context,
             ReplicaInput input,
@@ -44,38 +44,38 @@ public final class ServerSideInvariants {
         var persisted = before.epochFloor();
         for (var command : transition.commands()) {
             switch (command) {
-                case ReplicaCommand.PersistEpochFloor(var floor) -> persisted = floor;
-                case ReplicaCommand.Launch(var runRight, _, _) -> {
+                case ReplicaCommand.PersistEpochFloor(var epochFloor) -> persisted = epochFloor;
+                case ReplicaCommand.Launch(var replicaId, _, _) -> {
                     assertThat(receivedAction(input))
                             .as(description)
                             .isInstanceOf(VmAction.StartReplica.class);
-                    assertThat(runRight.epoch().isAfter(before.epochFloor()))
+                    assertThat(replicaId.epoch().isAfter(before.epochFloor()))
                             .as("epoch started twice: " + description)
                             .isTrue();
                     assertThat(persisted)
                             .as("epoch started before it was persisted: " + description)
-                            .isEqualTo(runRight.epoch());
+                            .isEqualTo(replicaId.epoch());
                 }
-                case ReplicaCommand.Prepare(var runRight, _, _, _, _) -> {
+                case ReplicaCommand.Prepare(var replicaId, _, _, _, _) -> {
                     assertThat(receivedAction(input))
                             .as(description)
                             .isInstanceOf(VmAction.PrepareSecondary.class);
                     assertThat(
                                     before.phase() instanceof Running
-                                            || (persisted.equals(runRight.epoch())
-                                                    && runRight.epoch()
+                                            || (persisted.equals(replicaId.epoch())
+                                                    && replicaId.epoch()
                                                             .isAfter(before.epochFloor())))
                             .as("epoch started twice or before it was persisted: " + description)
                             .isTrue();
                 }
-                case ReplicaCommand.AwaitSync(var runRight, var primary) -> {
-                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.AwaitSync(var replicaId, var primary) -> {
+                    assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(receivedAction(input))
                             .as(description)
-                            .isEqualTo(new VmAction.AwaitSync(runRight, primary));
+                            .isEqualTo(new VmAction.AwaitSync(replicaId, primary));
                 }
-                case ReplicaCommand.Sync(var runRight, var secondary, _) -> {
-                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.Sync(var replicaId, var secondary, _) -> {
+                    assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     // The same sync may start again if the guest runs on its mirror's disks,
                     // because the migration to that mirror can be retried any number of times.
                     boolean isRetry =
@@ -86,7 +86,7 @@ public final class ServerSideInvariants {
                                                                     secondary, false))
                                             || running.role()
                                                     .equals(
-                                                            new ReplicaState.Borrowing(
+                                                            new ReplicaState.BorrowingDisks(
                                                                     secondary, 0, false)));
                     assertThat(isRetry || secondary.epoch().isAfter(before.epochFloor()))
                             .as("sync started twice: " + description)
@@ -95,8 +95,8 @@ public final class ServerSideInvariants {
                             .as("sync started before its epoch was persisted: " + description)
                             .isTrue();
                 }
-                case ReplicaCommand.Borrow(var runRight, var mirror) -> {
-                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.BorrowDisks(var replicaId, var mirror) -> {
+                    assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(before.phase())
                             .as("borrowed disks from a server that is not the peer: " + description)
                             .isInstanceOfSatisfying(
@@ -105,8 +105,8 @@ public final class ServerSideInvariants {
                                             assertThat(ReplicaPairing.peerOf(running.role()))
                                                     .contains(mirror));
                 }
-                case ReplicaCommand.InsertIsos(var runRight, _) ->
-                        assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.InsertIsos(var replicaId, _) ->
+                        assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                 case ReplicaCommand.CheckJob(var job) ->
                         assertThat(receivedAction(input))
                                 .as(description)
@@ -115,24 +115,24 @@ public final class ServerSideInvariants {
                         assertThat(receivedAction(input))
                                 .as(description)
                                 .isInstanceOf(VmAction.StopReplica.class);
-                case ReplicaCommand.GrowDisks(var runRight, _) ->
-                        assertThat(activeRunRight(before)).as(description).contains(runRight);
-                case ReplicaCommand.TakeCheckpoint(var runRight, var secondary, var requested) ->
+                case ReplicaCommand.GrowDisks(var replicaId, _) ->
+                        assertThat(activeReplicaId(before)).as(description).contains(replicaId);
+                case ReplicaCommand.TakeCheckpoint(var replicaId, var secondary, var requested) ->
                         assertThat(receivedAction(input))
                                 .as(description)
                                 .isEqualTo(
                                         new VmAction.ForceCheckpoint(
-                                                runRight, secondary, requested));
-                case ReplicaCommand.RecordLockstep(var runRight, var peer) -> {
-                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                                                replicaId, secondary, requested));
+                case ReplicaCommand.RecordLockstep(var replicaId, var peer) -> {
+                    assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(before.activePair().filter(pair -> pair.peer().equals(peer)))
                             .as(
                                     "lockstep recorded with a replica that is not the peer: "
                                             + description)
                             .isPresent();
                 }
-                case ReplicaCommand.GoSolo(var runRight, var loser) -> {
-                    assertThat(activeRunRight(before)).as(description).contains(runRight);
+                case ReplicaCommand.GoSolo(var replicaId, var loser) -> {
+                    assertThat(activeReplicaId(before)).as(description).contains(replicaId);
                     assertThat(before.phase())
                             .as("split from a replica that is not the peer: " + description)
                             .isInstanceOfSatisfying(
@@ -148,9 +148,9 @@ public final class ServerSideInvariants {
                                                                             .isPresent())
                                                     .isTrue());
                 }
-                case ReplicaCommand.Terminate(var runRight, _) ->
+                case ReplicaCommand.Terminate(var replicaId, _) ->
                         assertThat(
-                                        runRight.epoch().isAfter(persisted)
+                                        replicaId.epoch().isAfter(persisted)
                                                 && !(before.phase() instanceof Running)
                                                 && !(input instanceof ReplicaInput.Discovered))
                                 .as("terminated before the epoch was persisted: " + description)
@@ -170,7 +170,7 @@ public final class ServerSideInvariants {
             ReplicaInput input,
             ReplicaState after,
             VmInput report,
-            Epoch persistedFloor) {
+            Epoch persistedEpochFloor) {
         var description = "%s on %s -> %s reports %s".formatted(input, before, after, report);
         if (report instanceof VmInput.SyncConfirmed(var primary, var secondary)) {
             assertThat(input)
@@ -179,20 +179,20 @@ public final class ServerSideInvariants {
         }
         var terminatedReplica =
                 switch (report) {
-                    case VmInput.ReplicaGone terminated -> Optional.of(terminated.runRight());
-                    case VmInput.ReplicaStartFailed failed -> Optional.of(failed.runRight());
-                    default -> Optional.<RunRight>empty();
+                    case VmInput.ReplicaGone terminated -> Optional.of(terminated.replicaId());
+                    case VmInput.ReplicaStartFailed failed -> Optional.of(failed.replicaId());
+                    default -> Optional.<ReplicaId>empty();
                 };
         if (terminatedReplica.isEmpty()) {
             return;
         }
-        var runRight = terminatedReplica.get();
-        assertThat(runRight.epoch().isAfter(persistedFloor))
+        var replicaId = terminatedReplica.get();
+        assertThat(replicaId.epoch().isAfter(persistedEpochFloor))
                 .as("reported as terminated but could start again: " + description)
                 .isFalse();
-        assertThat(activeRunRight(after))
+        assertThat(activeReplicaId(after))
                 .as("reported as terminated but may still run: " + description)
-                .isNotEqualTo(Optional.of(runRight));
+                .isNotEqualTo(Optional.of(replicaId));
         if (report instanceof VmInput.ReplicaStartFailed) {
             boolean nothingRunning =
                     before.phase() instanceof Terminated
@@ -215,17 +215,17 @@ public final class ServerSideInvariants {
                 || action instanceof VmAction.PrepareSecondary;
     }
 
-    private static Optional<RunRight> activeRunRight(ReplicaState state) {
+    private static Optional<ReplicaId> activeReplicaId(ReplicaState state) {
         return switch (state.phase()) {
             case Absent _, Terminated _ -> Optional.empty();
-            case Starting s -> Optional.of(s.runRight());
-            case Running s -> Optional.of(s.runRight());
-            case Stopping s -> Optional.of(s.runRight());
-            case CleaningUp s -> Optional.of(s.runRight());
+            case Starting s -> Optional.of(s.replicaId());
+            case Running s -> Optional.of(s.replicaId());
+            case Stopping s -> Optional.of(s.replicaId());
+            case CleaningUp s -> Optional.of(s.replicaId());
         };
     }
 
-    public static void check(
+    public static void checkIncarnationTransition(
             IncarnationState before,
             IncarnationInput input,
             Transition<IncarnationState, IncarnationCommand> transition) {
@@ -290,11 +290,11 @@ public final class ServerSideInvariants {
      * Checks that a server accepts a command only for its current incarnation, and only while that
      * incarnation may run VMs. Stop commands are exempt.
      */
-    public static void check(
+    public static void checkCommandAcceptance(
             IncarnationState state, VmAction.ReplicaCommand action, boolean accepted) {
         if (accepted && !(action instanceof VmAction.StopReplica)) {
             var description = "%s on %s".formatted(action, state);
-            assertThat(action.runRight().incarnation())
+            assertThat(action.replicaId().incarnation())
                     .as(description)
                     .isEqualTo(state.lastIncarnation());
             assertThat(isCleanedUp(state, state.lastIncarnation())).as(description).isFalse();

@@ -2,35 +2,35 @@ package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_MEMORY_CLAIMED;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
-import static dev.belay.decision.Samples.PAIR_SPEC;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.applyServerEvents;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vm;
 import static dev.belay.decision.Samples.vmInFailover;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -49,13 +49,13 @@ import dev.belay.decision.vm.lifecycle.VmDecisionInvariants;
 import dev.belay.decision.vm.lifecycle.VmPendingActions;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -77,21 +77,21 @@ class StateInputMatrixTest {
     private static final FailureHistory QUARANTINED =
             new FailureHistory(5, List.of(3L, 4L, 5L), true);
     private static final Optional<ServerState.Maintenance> MAINTENANCE =
-            Optional.of(new ServerState.Maintenance(AT, false));
-    static final List<RunRight> RUN_RIGHTS =
+            Optional.of(new ServerState.Maintenance(NOW, false));
+    static final List<ReplicaId> REPLICA_IDS =
             List.of(
                     ALPHA_REPLICA,
                     BETA_REPLICA,
-                    runRight(E6, ALPHA, I2),
-                    runRight(E8, ALPHA, I2),
-                    runRight(E7, BETA, I1),
-                    runRight(E7, ALPHA, I1),
-                    runRight(E7, ALPHA, I3));
+                    replicaId(EPOCH_6, ALPHA, INCARNATION_2),
+                    replicaId(EPOCH_8, ALPHA, INCARNATION_2),
+                    replicaId(EPOCH_7, BETA, INCARNATION_1),
+                    replicaId(EPOCH_7, ALPHA, INCARNATION_1),
+                    replicaId(EPOCH_7, ALPHA, INCARNATION_3));
 
     static List<VmState> vmStates() {
         var states = new ArrayList<VmState>();
         states.add(VmEventHandler.INITIAL_STATE);
-        states.add(new VmState.Absent(E7));
+        states.add(new VmState.Absent(EPOCH_7));
         var refusals =
                 List.of(
                         new PlacementRefusal(BETA, "full", true),
@@ -100,7 +100,7 @@ class StateInputMatrixTest {
             for (var vm :
                     List.of(
                             vm(desired),
-                            vm(desired).withFailures(5),
+                            vm(desired).withConsecutiveFailures(5),
                             vmInFailover().withDesiredState(desired, false))) {
                 if (desired == DesiredState.RUNNING) {
                     states.add(new VmState.Waiting(vm, List.of()));
@@ -131,14 +131,14 @@ class StateInputMatrixTest {
 
     private static List<VmState> pairStates() {
         var states = new ArrayList<VmState>();
-        var oldReplica = runRight(E6, BETA, I1);
+        var oldReplica = replicaId(EPOCH_6, BETA, INCARNATION_1);
         var refusals = List.of(new PlacementRefusal(BETA, "full", true));
         for (var vm :
                 List.of(
                         lockstepVm(),
                         lockstepVm().withTerminatingReplica(oldReplica),
-                        lockstepVm().withSecondarySearch(2, refusals),
-                        lockstepVm().with(ProtectionLevel.RESTART),
+                        lockstepVm().withPairingAttempts(2, refusals),
+                        lockstepVm().withLevel(ProtectionLevel.RESTART),
                         lockstepVm().withDesiredState(DesiredState.STOPPED, false),
                         lockstepVm()
                                 .withTerminatingReplica(oldReplica)
@@ -158,7 +158,7 @@ class StateInputMatrixTest {
             states.add(
                     new VmState.Stopping(
                             vm.withUpToDateDisksOn(ALPHA, BETA), ALPHA_REPLICA, true, false));
-            var vmWithSecondary = vm.with(E8);
+            var vmWithSecondary = vm.withGrantedEpoch(EPOCH_8);
             states.add(
                     new VmState.Syncing(
                             vmWithSecondary, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 40));
@@ -169,10 +169,10 @@ class StateInputMatrixTest {
                     vmWithSecondary
                             .withMirror(BETA_REPLICA)
                             .withUpToDateDisksOn(ALPHA)
-                            .withSecondarySearch(1, List.of());
+                            .withPairingAttempts(1, List.of());
             if (vm.shouldRun()) {
                 states.add(new VmState.Running(mirroredVm, ALPHA_REPLICA));
-                states.add(new VmState.Running(mirroredVm.withFailures(2), ALPHA_REPLICA));
+                states.add(new VmState.Running(mirroredVm.withConsecutiveFailures(2), ALPHA_REPLICA));
             }
             states.add(new VmState.Stopping(mirroredVm, ALPHA_REPLICA, false, true));
             states.add(new VmState.Stopping(mirroredVm, ALPHA_REPLICA, true, true));
@@ -180,7 +180,7 @@ class StateInputMatrixTest {
                     new VmState.Lockstep(
                             vmWithSecondary
                                     .withUpToDateDisksOn(ALPHA, BETA)
-                                    .withSecondarySearch(1, List.of()),
+                                    .withPairingAttempts(1, List.of()),
                             ALPHA_REPLICA,
                             BETA_REPLICA));
             states.add(
@@ -204,21 +204,21 @@ class StateInputMatrixTest {
         var inputs = new ArrayList<VmInput>();
         inputs.add(new VmInput.Switchover());
         inputs.add(new VmInput.Migrate(BETA));
-        inputs.add(new VmInput.ChangeSpec(PAIR_SPEC.withCpus(2).withMemoryMiB(1).withPriority(3)));
-        inputs.add(new VmInput.ChangeSpec(PAIR_SPEC.withPriority(3)));
+        inputs.add(new VmInput.ChangeSpec(LOCKSTEP_SPEC.withCpus(2).withMemoryMiB(1).withPriority(3)));
+        inputs.add(new VmInput.ChangeSpec(LOCKSTEP_SPEC.withPriority(3)));
         inputs.add(
                 new VmInput.CreateWithDisks(
-                        PAIR_SPEC,
+                        LOCKSTEP_SPEC,
                         true,
                         Optional.empty(),
                         new VmInput.AvailableDisks(WEB, List.of())));
         for (var level : ProtectionLevel.values()) {
             inputs.add(new VmInput.SetProtectionLevel(level));
         }
-        for (var replica : RUN_RIGHTS) {
+        for (var replica : REPLICA_IDS) {
             inputs.add(new VmInput.SecondaryReady(replica, PAIR_ADDRESS));
             inputs.add(new VmInput.ReplicaHung(replica, "reason"));
-            for (var peer : RUN_RIGHTS) {
+            for (var peer : REPLICA_IDS) {
                 if (replica.equals(peer)) {
                     continue;
                 }
@@ -242,46 +242,46 @@ class StateInputMatrixTest {
         var inputs = new ArrayList<VmInput>(pairInputs());
         for (boolean flag : List.of(true, false)) {
             inputs.add(new VmInput.Create(SPEC, flag));
-            inputs.add(new VmInput.Create(PAIR_SPEC, flag));
+            inputs.add(new VmInput.Create(LOCKSTEP_SPEC, flag));
             inputs.add(new VmInput.Create(MIRROR_SPEC, flag));
             inputs.add(new VmInput.Stop(flag));
             inputs.add(new VmInput.Delete(flag));
         }
         inputs.add(new VmInput.Start());
         inputs.add(new VmInput.Tick());
-        for (var epoch : List.of(E6, E7, E8)) {
+        for (var epoch : List.of(EPOCH_6, EPOCH_7, EPOCH_8)) {
             inputs.add(new VmInput.BackOffElapsed(epoch));
             inputs.add(new VmInput.Stabilized(epoch));
             inputs.add(new VmInput.PriorityWaitElapsed(epoch));
             inputs.add(new VmInput.SyncTimedOut(epoch));
             for (var server : List.of(ALPHA, BETA)) {
                 inputs.add(new VmInput.ReservationRefused(server, epoch, "full"));
-                for (var incarnation : List.of(I1, I2, I3)) {
+                for (var incarnation : List.of(INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
                     inputs.add(new VmInput.Reserved(server, incarnation, epoch));
                 }
             }
         }
-        for (var runRight : RUN_RIGHTS) {
+        for (var replicaId : REPLICA_IDS) {
             for (var cause : VmInput.Cause.values()) {
-                inputs.add(new VmInput.ReplicaGone(runRight, cause, "detail"));
+                inputs.add(new VmInput.ReplicaGone(replicaId, cause, "detail"));
             }
             inputs.add(
                     new VmInput.ReplicaStarted(
-                            runRight, "pid 1", List.of(new VmInput.Timing("started", 7))));
+                            replicaId, "pid 1", List.of(new VmInput.Timing("started", 7))));
             for (boolean neverRan : List.of(true, false)) {
-                inputs.add(new VmInput.ReplicaStartFailed(runRight, "reason", true, neverRan));
-                inputs.add(new VmInput.ReplicaStartFailed(runRight, "reason", false, neverRan));
+                inputs.add(new VmInput.ReplicaStartFailed(replicaId, "reason", true, neverRan));
+                inputs.add(new VmInput.ReplicaStartFailed(replicaId, "reason", false, neverRan));
             }
-            inputs.add(new VmInput.GuestPanicked(runRight));
-            inputs.add(new VmInput.PeerVouchExpired(runRight));
-            inputs.add(new VmInput.DiskFailed(runRight, "root", "reason"));
-            inputs.add(new VmInput.ReplicaSeen(runRight));
+            inputs.add(new VmInput.GuestPanicked(replicaId));
+            inputs.add(new VmInput.DeadlineExtensionExpired(replicaId));
+            inputs.add(new VmInput.DiskFailed(replicaId, "root", "reason"));
+            inputs.add(new VmInput.ReplicaSeen(replicaId));
             inputs.add(
                     new VmInput.ServerLost(
-                            runRight.server(),
-                            runRight.incarnation(),
-                            List.of(new Evidence(AT, "witness", "no heartbeat"))));
-            inputs.add(new VmInput.FenceProved(runRight.server(), runRight.incarnation(), PROOF));
+                            replicaId.server(),
+                            replicaId.incarnation(),
+                            List.of(new Evidence(NOW, "witness", "no heartbeat"))));
+            inputs.add(new VmInput.FenceProved(replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF));
         }
         return inputs;
     }
@@ -296,7 +296,7 @@ class StateInputMatrixTest {
         for (var input : vmInputs()) {
             for (var context :
                     List.of(
-                            BOTH_UP,
+                            BOTH_SERVERS_UP,
                             ONLY_BETA_UP,
                             NO_SERVERS,
                             FAILOVER_DISARMED,
@@ -326,34 +326,34 @@ class StateInputMatrixTest {
     @MethodSource("eachVmState")
     void everyStateAwaitingReplyHasPendingActions(VmState state) {
         if (state instanceof VmState.Absent
-                || (state instanceof VmState.Stopped s && s.vm().terminatingReplicas().isEmpty())) {
+                || (state instanceof VmState.Stopped stopped && stopped.vm().terminatingReplicas().isEmpty())) {
             assertThat(VmPendingActions.pendingActions(state)).isEmpty();
         } else {
             assertThat(VmPendingActions.pendingActions(state)).isNotEmpty();
         }
         if (state instanceof VmState.Present present) {
-            for (var runRight : present.vm().terminatingReplicas()) {
+            for (var replicaId : present.vm().terminatingReplicas()) {
                 assertThat(VmPendingActions.pendingActions(state))
                         .contains(
-                                new VmAction.StopReplica(runRight, true),
+                                new VmAction.StopReplica(replicaId, true),
                                 new VmAction.CheckIncarnation(
-                                        runRight.server(), runRight.incarnation()));
+                                        replicaId.server(), replicaId.incarnation()));
             }
         }
-        RunRights.secondary(state)
+        ReplicaIds.secondary(state)
                 // Losing the mirror server makes no difference while the guest is stopping.
                 .filter(_ -> !(state instanceof VmState.Stopping))
-                .ifPresent(runRight ->
+                .ifPresent(replicaId ->
                         assertThat(VmPendingActions.pendingActions(state))
                                 .contains(
                                         new VmAction.CheckIncarnation(
-                                                runRight.server(), runRight.incarnation())));
-        RunRights.current(state)
-                .ifPresent(runRight ->
+                                                replicaId.server(), replicaId.incarnation())));
+        ReplicaIds.current(state)
+                .ifPresent(replicaId ->
                         assertThat(VmPendingActions.pendingActions(state))
                                 .contains(
                                         new VmAction.CheckIncarnation(
-                                                runRight.server(), runRight.incarnation())));
+                                                replicaId.server(), replicaId.incarnation())));
         assertThat(VmPendingActions.pendingActions(state)).doesNotHaveDuplicates();
     }
 
@@ -362,8 +362,8 @@ class StateInputMatrixTest {
                 List.of(
                         ServerEventApplier.INITIAL_STATE,
                         ServerStateMachineTest.LIVE,
-                        ServerStateMachineTest.LIVE.with(FAILED_TWICE),
-                        ServerStateMachineTest.LIVE.with(QUARANTINED),
+                        ServerStateMachineTest.LIVE.withFailures(FAILED_TWICE),
+                        ServerStateMachineTest.LIVE.withFailures(QUARANTINED),
                         new ServerState.Live(
                                 ServerStateMachineTest.SERVER,
                                 Map.of(),
@@ -373,7 +373,7 @@ class StateInputMatrixTest {
                                 Optional.of(Samples.QEMU),
                                 List.of()),
                         ServerStateMachineTest.FENCING,
-                        ServerStateMachineTest.FENCING.with(QUARANTINED),
+                        ServerStateMachineTest.FENCING.withFailures(QUARANTINED),
                         new ServerState.Fencing(
                                 ServerStateMachineTest.SERVER,
                                 List.of(),
@@ -386,15 +386,15 @@ class StateInputMatrixTest {
                         ServerStateMachineTest.FENCED,
                         new ServerState.Fenced(
                                 ServerStateMachineTest.SERVER,
-                                new FencingProof(FencingProof.Kind.AGENT, "off", AT),
+                                new FencingProof(FencingProof.Kind.AGENT, "off", NOW),
                                 FAILED_TWICE),
-                        ServerStateMachineTest.FENCED.with(FAILED_TWICE),
-                        ServerStateMachineTest.FENCED.with(QUARANTINED));
+                        ServerStateMachineTest.FENCED.withFailures(FAILED_TWICE),
+                        ServerStateMachineTest.FENCED.withFailures(QUARANTINED));
         return states.stream()
                 .flatMap(state -> serverInputs().stream().map(input -> Arguments.of(state, input)));
     }
 
-    private static ServerInput.Join join(
+    private static ServerInput.Join joinRequest(
             String bootId,
             int memoryMiB,
             Incarnation incarnation,
@@ -406,10 +406,10 @@ class StateInputMatrixTest {
 
     static List<ServerInput> serverInputs() {
         var inputs = new ArrayList<ServerInput>();
-        for (var incarnation : List.of(Incarnation.NONE, I1, I2, I3)) {
+        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
             for (boolean flag : List.of(true, false)) {
                 for (var bootId : List.of("boot-a", "boot-b", "boot-c")) {
-                    inputs.add(join(bootId, 4096, incarnation, flag, Optional.empty()));
+                    inputs.add(joinRequest(bootId, 4096, incarnation, flag, Optional.empty()));
                     inputs.add(
                             new ServerInput.Join(
                                     bootId,
@@ -418,7 +418,7 @@ class StateInputMatrixTest {
                                     flag,
                                     Samples.LONGER_LEASE_TERMS,
                                     Optional.empty()));
-                    inputs.add(join(bootId, 2048, incarnation, flag, Optional.of(Samples.QEMU)));
+                    inputs.add(joinRequest(bootId, 2048, incarnation, flag, Optional.of(Samples.QEMU)));
                 }
                 inputs.add(new ServerInput.FenceAgentFinished(incarnation, flag, "agent"));
             }
@@ -459,7 +459,7 @@ class StateInputMatrixTest {
             inputs.add(
                     new ServerInput.LeaseExpired(
                             incarnation,
-                            ServerAction.AwaitLeaseExpiry.FENCED,
+                            ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                             "waited",
                             Optional.empty()));
             inputs.add(
@@ -486,7 +486,7 @@ class StateInputMatrixTest {
                             incarnation, Map.of(WEB, "no bridge")));
             inputs.add(new ServerInput.QueryIncarnationStatus(WEB, incarnation));
         }
-        for (var epoch : List.of(E6, E7, E8)) {
+        for (var epoch : List.of(EPOCH_6, EPOCH_7, EPOCH_8)) {
             inputs.add(new ServerInput.Reserve(WEB, epoch, MEMORY_MIB));
             inputs.add(new ServerInput.Reserve(WEB, epoch, 9000));
             inputs.add(new ServerInput.Release(WEB, epoch));
@@ -504,7 +504,7 @@ class StateInputMatrixTest {
     @ParameterizedTest
     @MethodSource("serverStatesAndInputs")
     void handlesEveryInputInEveryServerState(ServerState state, ServerInput input) {
-        var decision = ServerStateMachine.decide(ALPHA, state, AT, input);
+        var decision = ServerStateMachine.decide(ALPHA, state, NOW, input);
         assertThat(decision).isNotNull();
         if (decision instanceof Accepted<ServerEvent, ServerAction> accepted) {
             assertThat(accepted.events().size() + accepted.actions().size()).isPositive();

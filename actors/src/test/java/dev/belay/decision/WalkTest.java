@@ -1,10 +1,10 @@
 package dev.belay.decision;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
@@ -23,7 +23,7 @@ import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmDecisionInvariants;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.ServerEligibility;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
@@ -31,7 +31,7 @@ import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.VmSpec;
 import java.io.IOException;
@@ -125,7 +125,7 @@ class WalkTest {
     }
 
     @Test
-    void vmConvergesWhenDiskJobsDelayChanges() {
+    void vmConvergesWhenChangesWaitForDiskJobs() {
         var transitions = new TreeSet<String>();
         LongStream.range(0, Long.getLong("walks", 200))
                 .forEach(i -> walkVm(FIRST_DISK_JOB_SEED + 2 * i + 1, transitions));
@@ -146,13 +146,13 @@ class WalkTest {
                     ? new VmInput.Stop(false)
                     : new VmInput.DiskJobFinished(vm.jobs().getFirst());
         }
-        return RunRights.secondary(state)
+        return ReplicaIds.secondary(state)
                 .filter(_ -> random.nextBoolean())
-                .or(() -> RunRights.current(state))
+                .or(() -> ReplicaIds.current(state))
                 // A job requires a replica that has finished starting.
                 .filter(_ -> !(state instanceof VmState.Starting))
                 .<VmInput>map(replica ->
-                        new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, replica, AT)))
+                        new VmInput.BeginDiskJob(new DiskJob(DiskJob.Kind.BACKUP, replica, NOW)))
                 .orElseGet(VmInput.Start::new);
     }
 
@@ -195,7 +195,7 @@ class WalkTest {
         VmState state = VmEventHandler.INITIAL_STATE;
         var spec =
                 switch ((int) (seed % 4)) {
-                    case 1 -> Samples.PAIR_SPEC;
+                    case 1 -> Samples.LOCKSTEP_SPEC;
                     case 3 -> Samples.MIRROR_SPEC;
                     default -> SPEC;
                 };
@@ -220,7 +220,7 @@ class WalkTest {
             state =
                     applyInput(
                             state,
-                            Samples.BOTH_UP,
+                            Samples.BOTH_SERVERS_UP,
                             new VmInput.DiskJobFinished(present.vm().jobs().getFirst()),
                             history,
                             transitions);
@@ -228,7 +228,7 @@ class WalkTest {
         for (int step = 0; step < MAX_RECOVERY_STEPS && !hasConverged(state); step++) {
             state =
                     applyInput(
-                            state, Samples.BOTH_UP, nextHealthyInput(state), history, transitions);
+                            state, Samples.BOTH_SERVERS_UP, nextHealthyInput(state), history, transitions);
         }
         assertThat(hasConverged(state))
                 .as("converged after the recovery phase: %s", state)
@@ -266,7 +266,7 @@ class WalkTest {
                         .as("level of a VM that starts lockstep from %s", state)
                         .isEqualTo(dev.belay.model.spec.ProtectionLevel.SYSTEM);
             }
-            if (event instanceof VmEvent.RunRightGranted) {
+            if (event instanceof VmEvent.StartGranted) {
                 assertThat(VmStateMachine.vm(next).shouldRun())
                         .as("VM started after %s, so its desired state must be RUNNING", input)
                         .isTrue();
@@ -280,7 +280,7 @@ class WalkTest {
     private static boolean hasConverged(VmState state) {
         if (state instanceof VmState.Present present
                 && (present.vm().intent().revert().isPresent()
-                        || (present.vm().isGrowing() && present.vm().shouldRun()))) {
+                        || (present.vm().isResizingDisks() && present.vm().shouldRun()))) {
             return false;
         }
         return switch (state) {
@@ -292,9 +292,9 @@ class WalkTest {
                     s.vm().desired() == DesiredState.RUNNING
                             && !s.vm().needsSecondServer()
                             && s.vm().mirror().isPresent() == s.vm().needsMirror()
-                            && s.vm().mirror().filter(mirror -> !isLive(mirror)).isEmpty();
+                            && s.vm().mirror().filter(mirror -> !isOnLiveServer(mirror)).isEmpty();
             case VmState.Lockstep s ->
-                    s.vm().needsLockstep() && isLive(s.primary()) && isLive(s.secondary());
+                    s.vm().needsLockstep() && isOnLiveServer(s.primary()) && isOnLiveServer(s.secondary());
             default -> false;
         };
     }
@@ -303,10 +303,10 @@ class WalkTest {
     private static VmInput nextHealthyInput(VmState state) {
         if (state instanceof VmState.Present present
                 && !present.vm().terminatingReplicas().isEmpty()) {
-            var runRight = present.vm().terminatingReplicas().getFirst();
+            var replicaId = present.vm().terminatingReplicas().getFirst();
             return state instanceof VmState.FailingOver
-                    ? new VmInput.PeerVouchExpired(runRight)
-                    : new VmInput.ReplicaGone(runRight, VmInput.Cause.STOPPED, "");
+                    ? new VmInput.DeadlineExtensionExpired(replicaId)
+                    : new VmInput.ReplicaGone(replicaId, VmInput.Cause.STOPPED, "");
         }
         return awaitedInput(state);
     }
@@ -318,50 +318,50 @@ class WalkTest {
     private static VmInput awaitedInput(VmState state) {
         return switch (state) {
             case VmState.Absent _, VmState.Stopped _ -> new VmInput.Tick();
-            case VmState.Running s when !isLive(s.runRight()) -> serverLost(s.runRight());
+            case VmState.Running s when !isOnLiveServer(s.replicaId()) -> serverLost(s.replicaId());
             case VmState.Running s
-                    when s.vm().mirror().filter(mirror -> !isLive(mirror)).isPresent() ->
+                    when s.vm().mirror().filter(mirror -> !isOnLiveServer(mirror)).isPresent() ->
                     serverLost(s.vm().mirror().get());
             case VmState.Running s when s.vm().mirror().isPresent() || !s.vm().shouldRun() ->
                     new VmInput.Tick();
-            case VmState.Running s when s.vm().isGrowing() ->
-                    new VmInput.DisksGrown(s.runRight(), s.vm().spec().disks());
+            case VmState.Running s when s.vm().isResizingDisks() ->
+                    new VmInput.DisksGrown(s.replicaId(), s.vm().spec().disks());
             case VmState.Running s -> new VmInput.BackOffElapsed(s.vm().epoch());
-            case VmState.Pairing s when !isLive(s.runRight()) -> serverLost(s.runRight());
+            case VmState.Pairing s when !isOnLiveServer(s.replicaId()) -> serverLost(s.replicaId());
             case VmState.Pairing s ->
                     new VmInput.Reserved(
                             s.candidate(),
-                            s.candidate().equals(ALPHA) ? Samples.I2 : Samples.I1,
+                            s.candidate().equals(ALPHA) ? Samples.INCARNATION_2 : Samples.INCARNATION_1,
                             s.vm().epoch().next());
-            case VmState.Syncing s when !isLive(s.primary()) -> serverLost(s.primary());
-            case VmState.Syncing s when !isLive(s.secondary()) -> serverLost(s.secondary());
+            case VmState.Syncing s when !isOnLiveServer(s.primary()) -> serverLost(s.primary());
+            case VmState.Syncing s when !isOnLiveServer(s.secondary()) -> serverLost(s.secondary());
             case VmState.Syncing s -> new VmInput.SyncConfirmed(s.primary(), s.secondary());
-            case VmState.Lockstep s when !isLive(s.primary()) -> serverLost(s.primary());
-            case VmState.Lockstep s when !isLive(s.secondary()) -> serverLost(s.secondary());
+            case VmState.Lockstep s when !isOnLiveServer(s.primary()) -> serverLost(s.primary());
+            case VmState.Lockstep s when !isOnLiveServer(s.secondary()) -> serverLost(s.secondary());
             case VmState.Lockstep _ -> new VmInput.Tick();
             case VmState.Waiting s -> new VmInput.BackOffElapsed(s.vm().epoch());
             case VmState.Placing s ->
                     new VmInput.Reserved(
                             s.candidate(),
-                            s.candidate().equals(ALPHA) ? Samples.I2 : Samples.I1,
+                            s.candidate().equals(ALPHA) ? Samples.INCARNATION_2 : Samples.INCARNATION_1,
                             s.vm().epoch().next());
-            case VmState.Starting s -> new VmInput.ReplicaStarted(s.runRight(), "", List.of());
+            case VmState.Starting s -> new VmInput.ReplicaStarted(s.replicaId(), "", List.of());
             case VmState.GoingSolo s -> new VmInput.SoloDone(s.winner(), s.loser(), List.of());
             case VmState.Stopping s ->
-                    new VmInput.ReplicaGone(s.runRight(), VmInput.Cause.STOPPED, "");
+                    new VmInput.ReplicaGone(s.replicaId(), VmInput.Cause.STOPPED, "");
             case VmState.FailingOver s ->
                     new VmInput.FenceProved(
-                            s.lostReplica().server(), s.lostReplica().incarnation(), PROOF);
-            case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastRunRight().epoch());
+                            s.lostReplica().server(), s.lostReplica().incarnation(), LEASE_EXPIRY_PROOF);
+            case VmState.BackingOff s -> new VmInput.BackOffElapsed(s.lastReplicaId().epoch());
         };
     }
 
-    private static boolean isLive(RunRight runRight) {
-        return ServerEligibility.isIncarnationLive(Samples.BOTH_UP.view(), runRight);
+    private static boolean isOnLiveServer(ReplicaId replicaId) {
+        return ServerEligibility.isIncarnationLive(Samples.BOTH_SERVERS_UP.view(), replicaId);
     }
 
-    private static VmInput serverLost(RunRight runRight) {
-        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
+    private static VmInput serverLost(ReplicaId replicaId) {
+        return new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
     }
 
     private static VmDecisionContext randomContext(RandomGenerator random) {
@@ -373,7 +373,7 @@ class WalkTest {
             case 1 -> Samples.ONLY_BETA_UP;
             case 2 -> Samples.FAILOVER_DISARMED;
             case 3 -> Samples.BETA_MEMORY_CLAIMED;
-            default -> Samples.BOTH_UP;
+            default -> Samples.BOTH_SERVERS_UP;
         };
     }
 
@@ -389,14 +389,14 @@ class WalkTest {
         if (spec.isMirrored() && random.nextInt(3) == 0) {
             return randomPairInput(random, state);
         }
-        var runRight =
+        var replicaId =
                 (random.nextInt(3) == 0
-                                ? RunRights.secondary(state)
+                                ? ReplicaIds.secondary(state)
                                         .or(() -> mirrorOf(state))
-                                        .or(() -> RunRights.current(state))
-                                : RunRights.current(state))
+                                        .or(() -> ReplicaIds.current(state))
+                                : ReplicaIds.current(state))
                         .filter(_ -> random.nextInt(4) > 0)
-                        .orElse(new RunRight(WEB, epoch, server, incarnation));
+                        .orElse(new ReplicaId(WEB, epoch, server, incarnation));
         var cause = VmInput.Cause.values()[random.nextInt(4)];
         return switch (random.nextInt(26)) {
             case 0 -> new VmInput.Create(spec, random.nextBoolean());
@@ -405,25 +405,25 @@ class WalkTest {
             case 4 -> new VmInput.Delete(random.nextInt(4) == 0);
             case 5 -> new VmInput.Reserved(server, incarnation, epoch);
             case 6 -> new VmInput.ReservationRefused(server, epoch, "full");
-            case 7 -> new VmInput.ReplicaStarted(runRight, "", List.of(new VmInput.Timing("t", 1)));
+            case 7 -> new VmInput.ReplicaStarted(replicaId, "", List.of(new VmInput.Timing("t", 1)));
             case 8 ->
                     new VmInput.ReplicaStartFailed(
-                            runRight, "reason", random.nextBoolean(), random.nextBoolean());
-            case 9, 10 -> new VmInput.ReplicaGone(runRight, cause, "detail");
-            case 11 -> new VmInput.GuestPanicked(runRight);
-            case 12 -> new VmInput.DiskFailed(runRight, "root", "reason");
-            case 13 -> new VmInput.ReplicaSeen(runRight);
-            case 14 -> new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
-            case 15 -> new VmInput.FenceProved(runRight.server(), runRight.incarnation(), PROOF);
+                            replicaId, "reason", random.nextBoolean(), random.nextBoolean());
+            case 9, 10 -> new VmInput.ReplicaGone(replicaId, cause, "detail");
+            case 11 -> new VmInput.GuestPanicked(replicaId);
+            case 12 -> new VmInput.DiskFailed(replicaId, "root", "reason");
+            case 13 -> new VmInput.ReplicaSeen(replicaId);
+            case 14 -> new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
+            case 15 -> new VmInput.FenceProved(replicaId.server(), replicaId.incarnation(), LEASE_EXPIRY_PROOF);
             case 16 -> new VmInput.BackOffElapsed(epoch);
             case 17 -> new VmInput.Stabilized(VmStateMachine.lastEpoch(state));
             case 18 -> new VmInput.Tick();
             case 19 -> new VmInput.PriorityWaitElapsed(VmStateMachine.lastEpoch(state));
             case 20 ->
                     random.nextInt(8) == 0
-                            ? new VmInput.LockstepGuestPoweredOff(runRight)
+                            ? new VmInput.LockstepGuestPoweredOff(replicaId)
                             : new VmInput.GuestHealthReported(
-                                    runRight,
+                                    replicaId,
                                     Optional.of("disk full").filter(_ -> random.nextBoolean()));
             default -> random.nextInt(3) == 0 ? nextHealthyInput(state) : awaitedInput(state);
         };
@@ -449,23 +449,23 @@ class WalkTest {
                 new VmInput.AvailableDisks(WEB, ((VmState.Absent) state).orphanedDisks()));
     }
 
-    private static Optional<RunRight> mirrorOf(VmState state) {
+    private static Optional<ReplicaId> mirrorOf(VmState state) {
         return state instanceof VmState.Present present ? present.vm().mirror() : Optional.empty();
     }
 
     private static VmInput randomPairInput(RandomGenerator random, VmState state) {
         var primary =
-                RunRights.current(state)
+                ReplicaIds.current(state)
                         .filter(_ -> random.nextInt(8) > 0)
                         .orElse(
-                                new RunRight(
-                                        WEB, VmStateMachine.lastEpoch(state), ALPHA, Samples.I2));
+                                new ReplicaId(
+                                        WEB, VmStateMachine.lastEpoch(state), ALPHA, Samples.INCARNATION_2));
         var secondary =
-                RunRights.secondary(state)
+                ReplicaIds.secondary(state)
                         .filter(_ -> random.nextInt(8) > 0)
                         .orElse(
-                                new RunRight(
-                                        WEB, VmStateMachine.lastEpoch(state), BETA, Samples.I1));
+                                new ReplicaId(
+                                        WEB, VmStateMachine.lastEpoch(state), BETA, Samples.INCARNATION_1));
         if (primary.equals(secondary)) {
             return new VmInput.Tick();
         }
@@ -507,18 +507,18 @@ class WalkTest {
         var history = new ArrayList<ServerEvent>();
         ServerState state = ServerEventApplier.INITIAL_STATE;
         for (int step = 0; step <= RANDOM_STEPS; step++) {
-            var current = ServerDecisionInvariants.incarnation(state);
+            var incarnation = ServerDecisionInvariants.incarnationOf(state);
             var input =
                     step < RANDOM_STEPS
-                            ? randomServerInput(random, state, current)
+                            ? randomServerInput(random, state, incarnation)
                             : new ServerInput.Join(
                                     "boot-z",
                                     4096,
-                                    current,
+                                    incarnation,
                                     true,
                                     Samples.LEASE_TERMS,
                                     Optional.empty());
-            if (ServerStateMachine.decide(ALPHA, state, AT, input)
+            if (ServerStateMachine.decide(ALPHA, state, NOW, input)
                     instanceof Accepted<ServerEvent, ServerAction> accepted) {
                 ServerDecisionInvariants.check(state, input, accepted);
                 for (var event : accepted.events()) {
@@ -541,14 +541,14 @@ class WalkTest {
     private static Optional<QemuInfo> randomQemu(RandomGenerator random) {
         return random.nextInt(4) > 0
                 ? Optional.empty()
-                : Optional.of(random.nextBoolean() ? Samples.QEMU : Samples.OTHER_QEMU);
+                : Optional.of(random.nextBoolean() ? Samples.QEMU : Samples.OLDER_QEMU);
     }
 
     private static ServerInput randomServerInput(
-            RandomGenerator random, ServerState state, Incarnation current) {
+            RandomGenerator random, ServerState state, Incarnation incarnation) {
         var previousOrCurrent =
-                new Incarnation(Math.max(0, current.value() + random.nextInt(3) / 2 - 1));
-        var currentOrStale = random.nextInt(3) > 0 ? current : previousOrCurrent;
+                new Incarnation(Math.max(0, incarnation.value() + random.nextInt(3) / 2 - 1));
+        var currentOrStale = random.nextInt(3) > 0 ? incarnation : previousOrCurrent;
         var epoch = new Epoch(1 + random.nextInt(3));
         return switch (random.nextInt(9)) {
             case 0, 1 ->

@@ -27,15 +27,15 @@ class ClusterEntityTest {
                             .withFallback(EventSourcedBehaviorTestKit.config()));
     private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
 
-    private volatile Optional<Duration> remainingDisarmTime = Optional.empty();
+    private volatile Optional<Duration> countdownTimeLeft = Optional.empty();
 
     private final EventSourcedBehaviorTestKit<ClusterEntity.Message, ClusterEvent, ClusterState>
-            cluster =
+            entity =
                     EventSourcedBehaviorTestKit.create(
                             KIT.system(),
                             ClusterEntity.create(
                                     "cluster-" + ENTITY_COUNTER.incrementAndGet(),
-                                    _ -> remainingDisarmTime),
+                                    _ -> countdownTimeLeft),
                             EventSourcedBehaviorTestKit.disabledSerializationSettings());
 
     @AfterAll
@@ -44,7 +44,7 @@ class ClusterEntityTest {
     }
 
     private Reply<ClusterState> ask(ClusterInput.Request request) {
-        return cluster.<Reply<ClusterState>>runCommand((ActorRef<Reply<ClusterState>> replyTo) ->
+        return entity.<Reply<ClusterState>>runCommand((ActorRef<Reply<ClusterState>> replyTo) ->
                         new ClusterEntity.Request(request, replyTo))
                 .reply();
     }
@@ -53,11 +53,11 @@ class ClusterEntityTest {
         return new ClusterInput.Disarm(duration, "ada", "new switch");
     }
 
-    private void awaitArmed() {
+    private void awaitFailoverEnabled() {
         Awaitility.await()
                 .atMost(Duration.ofSeconds(60))
                 .untilAsserted(() ->
-                        assertThat(cluster.getState()).isInstanceOf(ClusterState.Armed.class));
+                        assertThat(entity.getState()).isInstanceOf(ClusterState.FailoverEnabled.class));
     }
 
     @Test
@@ -68,33 +68,33 @@ class ClusterEntityTest {
                         done ->
                                 assertThat(((ClusterState) done.state()).disarmPeriod())
                                         .isPresent());
-        awaitArmed();
+        awaitFailoverEnabled();
     }
 
     @Test
     void rearmsAfterEntityRestart() {
         ask(disarm(Duration.ofSeconds(1)));
-        cluster.restart();
-        awaitArmed();
+        entity.restart();
+        awaitFailoverEnabled();
     }
 
     @Test
-    void restartedEntityUsesCountdownInsteadOfWallClock() {
+    void restartedEntityPrefersCountdownToWallClock() {
         ask(disarm(Duration.ofHours(1)));
-        remainingDisarmTime = Optional.of(Duration.ofMillis(200));
+        countdownTimeLeft = Optional.of(Duration.ofMillis(200));
 
-        cluster.restart();
+        entity.restart();
 
-        awaitArmed();
+        awaitFailoverEnabled();
     }
 
     @Test
     void allowsEarlyRearmAndRejectsExcessiveDuration() {
         ask(disarm(Duration.ofHours(1)));
         ask(new ClusterInput.Arm());
-        assertThat(cluster.getState()).isInstanceOf(ClusterState.Armed.class);
+        assertThat(entity.getState()).isInstanceOf(ClusterState.FailoverEnabled.class);
 
         assertThat(ask(disarm(Duration.ofDays(2)))).isInstanceOf(Reply.Refused.class);
-        assertThat(cluster.getState()).isInstanceOf(ClusterState.Armed.class);
+        assertThat(entity.getState()).isInstanceOf(ClusterState.FailoverEnabled.class);
     }
 }

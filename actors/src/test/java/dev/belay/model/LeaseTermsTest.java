@@ -12,13 +12,13 @@ import org.junit.jupiter.api.Test;
 class LeaseTermsTest {
     @Test
     void waitIsLongerThanNodeRestartGracePeriod() {
-        assertThat(LeaseTerms.vouchExpiryWait(Duration.ofMillis(3250)))
+        assertThat(LeaseTerms.maxRunTimeAfterPeerExit(Duration.ofMillis(3250)))
                 .isGreaterThan(LeaseTerms.NODE_RESTART_GRACE);
     }
 
     @Test
     void waitIsAtLeastAsLongAsLongestLease() {
         var longestLease = LeaseTerms.NODE_RESTART_GRACE.plusSeconds(10);
-        assertThat(LeaseTerms.vouchExpiryWait(longestLease)).isEqualTo(longestLease);
+        assertThat(LeaseTerms.maxRunTimeAfterPeerExit(longestLease)).isEqualTo(longestLease);
     }
 }

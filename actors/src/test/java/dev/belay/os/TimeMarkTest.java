@@ -17,7 +17,7 @@ class TimeMarkTest {
     }
 
     @Test
-    void pastMarkHasAnAgeAndNoTimeRemaining() {
+    void pastMarkHasElapsedTimeAndNoRemainingTime() {
         var mark = TimeMark.after(HOUR.negated());
         assertThat(mark.hasPassed()).isTrue();
         assertThat(mark.remaining()).isZero();

@@ -1,7 +1,7 @@
 package dev.belay.replica;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -19,7 +19,7 @@ class LoadHistoryTest {
                         1, second / 4.0, 5, second, 2 * second, 3 * second, 4 * second);
         history.add(
                 new LoadHistory.Reading(
-                        AT.plusSeconds(second),
+                        NOW.plusSeconds(second),
                         second * 1_000_000_000,
                         counters,
                         withVm ? Map.of(WEB, counters) : Map.of(),
@@ -34,11 +34,11 @@ class LoadHistoryTest {
 
         assertThat(history.samples(Optional.of(WEB), false))
                 .containsExactly(
-                        new LoadSample(AT.getEpochSecond() + 10, 25, 5, 1, 2, 3, 4, 500, 1000));
+                        new LoadSample(NOW.getEpochSecond() + 10, 25, 5, 1, 2, 3, 4, 500, 1000));
     }
 
     @Test
-    void keepsDetailedSamplesForOneHourAndCoarseSamplesForOneDay() {
+    void keepsRawSamplesForOneHourAndAveragesForOneDay() {
         for (long second = 0; second < 3 * 86_400; second += 10) {
             addReading(second, second < 3600, 500);
         }
@@ -51,11 +51,11 @@ class LoadHistoryTest {
     }
 
     @Test
-    void freeSpaceBelowTenPercentNeedsAttention() {
+    void warnsWhenFreeSpaceIsBelowTenPercent() {
         addReading(0, false, 100);
-        assertThat(history.lowDiskSpaceConcern(ALPHA)).isEmpty();
+        assertThat(history.lowDiskSpaceWarning(ALPHA)).isEmpty();
         addReading(10, false, 99);
-        assertThat(history.lowDiskSpaceConcern(ALPHA).orElseThrow().urgency())
+        assertThat(history.lowDiskSpaceWarning(ALPHA).orElseThrow().urgency())
                 .isEqualTo(Concern.Urgency.SOON);
     }
 }

@@ -9,7 +9,7 @@ import dev.belay.cluster.lease.LeaseRenewer;
 import dev.belay.decision.replica.ReplicaState.ActivePair;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Duration;
@@ -28,13 +28,13 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests the heartbeats between the primary and the secondary replica of a VM, each of which is
- * identified by a {@code RunRight}. The first replica to report its peer as lost continues alone. A
+ * identified by a {@code ReplicaId}. The first replica to report its peer as lost continues alone. A
  * replica can also vouch for its peer, which extends how long the peer may run.
  */
 class PairHeartbeatsTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
-    private static final RunRight LOCAL = runRight(7, "alpha");
-    private static final RunRight PEER = runRight(8, "beta");
+    private static final ReplicaId LOCAL = replicaId(7, "alpha");
+    private static final ReplicaId PEER = replicaId(8, "beta");
     private static final Duration LEASE_DURATION = Duration.ofSeconds(3);
     private static final LeaseRenewer LEASE_RENEWER =
             new LeaseRenewer(
@@ -46,17 +46,17 @@ class PairHeartbeatsTest {
                     (_, _) -> {});
 
     /** The sender of each heartbeat that was sent before the peer's heartbeats arrived. */
-    private final List<RunRight> unconnectedHeartbeats = new CopyOnWriteArrayList<>();
+    private final List<ReplicaId> heartbeatsWithoutAck = new CopyOnWriteArrayList<>();
 
     /** The sender of each heartbeat that acknowledged the peer's heartbeats. */
-    private final List<RunRight> connectedHeartbeats = new CopyOnWriteArrayList<>();
+    private final List<ReplicaId> heartbeatsWithAck = new CopyOnWriteArrayList<>();
 
-    private final List<RunRight> vouchRequests = new CopyOnWriteArrayList<>();
-    private final List<RunRight> restartNotices = new CopyOnWriteArrayList<>();
-    private final List<PairHeartbeats.VouchGranted> vouchGrants = new CopyOnWriteArrayList<>();
+    private final List<ReplicaId> extensionRequests = new CopyOnWriteArrayList<>();
+    private final List<ReplicaId> restartNotices = new CopyOnWriteArrayList<>();
+    private final List<PairHeartbeats.DeadlineExtensionGranted> extensionGrants = new CopyOnWriteArrayList<>();
     private final FakePairOperations operations = new FakePairOperations();
     private final List<ReplicaEvent> peerLostEvents = new CopyOnWriteArrayList<>();
-    private final AtomicBoolean connected = new AtomicBoolean();
+    private final AtomicBoolean callbackRan = new AtomicBoolean();
 
     @BeforeAll
     static void setUp() {
@@ -69,12 +69,12 @@ class PairHeartbeatsTest {
         KIT.shutdownTestKit();
     }
 
-    private static RunRight runRight(long epoch, String server) {
-        return new RunRight(
+    private static ReplicaId replicaId(long epoch, String server) {
+        return new ReplicaId(
                 new VmName("web"), new Epoch(epoch), new ServerName(server), new Incarnation(1));
     }
 
-    private ActorRef<PairHeartbeats.Message> spawnHeartbeats(Duration timeout) {
+    private ActorRef<PairHeartbeats.Message> spawnActor(Duration timeout) {
         return KIT.spawn(
                 PairHeartbeats.create(
                         timeout,
@@ -86,44 +86,44 @@ class PairHeartbeatsTest {
 
     private void recordSent(PairHeartbeats.Message message) {
         switch (message) {
-            case PairHeartbeats.Heartbeat(var from, _, var receivesPeer) ->
-                    (receivesPeer ? connectedHeartbeats : unconnectedHeartbeats).add(from);
-            case PairHeartbeats.VouchRequest(var from, _, _) -> vouchRequests.add(from);
+            case PairHeartbeats.Heartbeat(var from, _, var acknowledgesPeer) ->
+                    (acknowledgesPeer ? heartbeatsWithAck : heartbeatsWithoutAck).add(from);
+            case PairHeartbeats.DeadlineExtensionRequest(var from, _, _) -> extensionRequests.add(from);
             case PairHeartbeats.PeerRestarting(var from, _) -> restartNotices.add(from);
-            case PairHeartbeats.VouchGranted grant -> vouchGrants.add(grant);
+            case PairHeartbeats.DeadlineExtensionGranted grant -> extensionGrants.add(grant);
             default -> throw new AssertionError("Unexpected outgoing message: " + message);
         }
     }
 
     @Test
-    void ignoresVouchRequestForOtherServerIncarnation() {
-        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        operations.vouchingEnabled = true;
+    void ignoresExtensionRequestForOtherServerIncarnation() {
+        var actor = spawnActor(Duration.ofSeconds(30));
+        operations.grantsExtensions = true;
         var otherIncarnation =
-                new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
-        heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, otherIncarnation, 4));
-        heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, LOCAL, 5));
-        await().atMost(Duration.ofSeconds(60)).until(() -> !vouchGrants.isEmpty());
-        assertThat(vouchGrants).containsExactly(new PairHeartbeats.VouchGranted(LOCAL, PEER, 5));
+                new ReplicaId(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
+        actor.tell(new PairHeartbeats.DeadlineExtensionRequest(PEER, otherIncarnation, 4));
+        actor.tell(new PairHeartbeats.DeadlineExtensionRequest(PEER, LOCAL, 5));
+        await().atMost(Duration.ofSeconds(60)).until(() -> !extensionGrants.isEmpty());
+        assertThat(extensionGrants).containsExactly(new PairHeartbeats.DeadlineExtensionGranted(LOCAL, PEER, 5));
     }
 
     @Test
-    void ignoresVouchRequestWhenVouchingIsDisabled() {
-        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(new PairHeartbeats.VouchRequest(PEER, LOCAL, 5));
-        heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, LOCAL, 5));
+    void ignoresExtensionRequestWhenExtensionsAreDisabled() {
+        var actor = spawnActor(Duration.ofSeconds(30));
+        actor.tell(new PairHeartbeats.DeadlineExtensionRequest(PEER, LOCAL, 5));
+        actor.tell(new PairHeartbeats.DeadlineExtensionGranted(PEER, LOCAL, 5));
         await().atMost(Duration.ofSeconds(60)).until(() -> !operations.extendedDeadlines.isEmpty());
-        assertThat(vouchGrants).isEmpty();
+        assertThat(extensionGrants).isEmpty();
     }
 
     /** A delayed reply must not lengthen the extension (safety.md 8, 14). */
     @Test
-    void vouchExtendsDeadlineToRequestTimePlusLeaseDuration() {
-        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
+    void peerExtendsDeadlineToRequestTimePlusLeaseDuration() {
+        var actor = spawnActor(Duration.ofSeconds(30));
         var otherIncarnation =
-                new RunRight(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
-        heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, otherIncarnation, 4));
-        heartbeats.tell(new PairHeartbeats.VouchGranted(PEER, LOCAL, 5));
+                new ReplicaId(LOCAL.vm(), LOCAL.epoch(), LOCAL.server(), new Incarnation(2));
+        actor.tell(new PairHeartbeats.DeadlineExtensionGranted(PEER, otherIncarnation, 4));
+        actor.tell(new PairHeartbeats.DeadlineExtensionGranted(PEER, LOCAL, 5));
         await().atMost(Duration.ofSeconds(60)).until(() -> !operations.extendedDeadlines.isEmpty());
         assertThat(operations.extendedDeadlines)
                 .isEqualTo(Map.of(LOCAL, 5 + LEASE_DURATION.toNanos()));
@@ -132,14 +132,14 @@ class PairHeartbeatsTest {
     /** Nodes can be slow to connect just after the link between them has recovered. */
     @Test
     void allowsExtraTimeForFirstHeartbeat() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(300));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 20);
         assertThat(peerLostEvents).isEmpty();
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
-        assertThat(connectedHeartbeats).contains(LOCAL);
+        assertThat(heartbeatsWithAck).contains(LOCAL);
     }
 
     /**
@@ -148,31 +148,31 @@ class PairHeartbeatsTest {
      */
     @Test
     void allowsNoExtraTimeAfterLocalNodeRestart() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        var newlySynced = runRight(9, "alpha");
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(300));
+        var newlySynced = replicaId(9, "alpha");
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(
-                        new ActivePair(newlySynced, runRight(10, "beta"), true), true));
+                        new ActivePair(newlySynced, replicaId(10, "beta"), true), true));
         // Give the new pair a head start. It would time out first if both pairs had the same
         // timeout.
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 2);
-        heartbeats.tell(
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 2);
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
-        assertThat(peerLostEvents).extracting(ReplicaEvent::runRight).containsExactly(LOCAL);
+        assertThat(peerLostEvents).extracting(ReplicaEvent::replicaId).containsExactly(LOCAL);
     }
 
     /** When a partition heals, both node processes may restart at slightly different times. */
     @Test
     void restartingPeerGetsExtraTime() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(300));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        heartbeats.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 20);
         assertThat(peerLostEvents).isEmpty();
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
@@ -182,34 +182,34 @@ class PairHeartbeatsTest {
      */
     @Test
     void secondaryEventuallyReportsRestartingPeerAsLost() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(60));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        heartbeats.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.contains(LOCAL));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(new PairHeartbeats.PeerRestarting(PEER, LOCAL));
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.contains(LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
     @Test
     void ignoresRestartNoticeFromAnotherPair() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(300));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), false));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        heartbeats.tell(new PairHeartbeats.PeerRestarting(runRight(5, "beta"), LOCAL));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(new PairHeartbeats.PeerRestarting(replicaId(5, "beta"), LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
         // If the notice had been accepted, more than 80 heartbeats would have been sent before the
         // timeout. The limit is high because a scheduling stall causes a burst of heartbeats.
-        assertThat(unconnectedHeartbeats.size()).isLessThan(80);
+        assertThat(heartbeatsWithoutAck.size()).isLessThan(80);
     }
 
     @Test
-    void announcesRestartAndStopsHeartbeatsWhenDowned() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
-        heartbeats.tell(
+    void downedNodeAnnouncesRestartAndStopsHeartbeats() {
+        var actor = spawnActor(Duration.ofMillis(60));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
                     // Publish repeatedly, because the subscription is set up shortly after the
@@ -217,88 +217,88 @@ class PairHeartbeatsTest {
                     Adapter.toClassic(KIT.system()).eventStream().publish(new SelfDowned());
                     return restartNotices.contains(LOCAL);
                 });
-        int heartbeatsBefore = connectedHeartbeats.size();
+        int heartbeatsBefore = heartbeatsWithAck.size();
         int eventsBefore = peerLostEvents.size();
         // Let time pass by waiting for a second pair to time out. Register that pair repeatedly,
         // because a late SelfDowned event may remove it.
-        var otherPair = new ActivePair(runRight(9, "alpha"), runRight(10, "beta"), true);
+        var otherPair = new ActivePair(replicaId(9, "alpha"), replicaId(10, "beta"), true);
         await().atMost(Duration.ofSeconds(30))
                 .until(() -> {
-                    heartbeats.tell(new PairHeartbeats.StartMonitoring(otherPair, true));
+                    actor.tell(new PairHeartbeats.StartMonitoring(otherPair, true));
                     return peerLostEvents.size() > eventsBefore;
                 });
-        assertThat(connectedHeartbeats).hasSize(heartbeatsBefore);
+        assertThat(heartbeatsWithAck).hasSize(heartbeatsBefore);
         assertThat(restartNotices).containsOnlyOnce(LOCAL);
     }
 
     @Test
     void primaryTimesOutWaitingForFirstHeartbeat() {
-        spawnHeartbeats(Duration.ofMillis(30))
+        spawnActor(Duration.ofMillis(30))
                 .tell(new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
     }
 
     @Test
     void runsCallbackOnceHeartbeatsFlowInBothDirections() {
-        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofSeconds(30));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
-        heartbeats.tell(
-                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
-        await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.contains(LOCAL));
-        assertThat(connected).isFalse();
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        await().atMost(Duration.ofSeconds(30)).untilTrue(connected);
+        actor.tell(
+                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> callbackRan.set(true)));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithAck.contains(LOCAL));
+        assertThat(callbackRan).isFalse();
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        await().atMost(Duration.ofSeconds(30)).untilTrue(callbackRan);
     }
 
     @Test
     void runsCallbackImmediatelyWhenAlreadyConnected() {
-        var heartbeats = spawnHeartbeats(Duration.ofSeconds(30));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofSeconds(30));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
-        heartbeats.tell(
-                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> connected.set(true)));
-        await().atMost(Duration.ofSeconds(30)).untilTrue(connected);
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        actor.tell(
+                new PairHeartbeats.RunWhenConnected(LOCAL, PEER, () -> callbackRan.set(true)));
+        await().atMost(Duration.ofSeconds(30)).untilTrue(callbackRan);
     }
 
     @Test
     void primarySendsFirstAndReportsPeerLossOnce() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(300));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> !unconnectedHeartbeats.isEmpty());
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> !heartbeatsWithoutAck.isEmpty());
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
-        int heartbeatsBefore = connectedHeartbeats.size();
+        int heartbeatsBefore = heartbeatsWithAck.size();
         await().atMost(Duration.ofSeconds(30))
-                .until(() -> connectedHeartbeats.size() > heartbeatsBefore + 20);
+                .until(() -> heartbeatsWithAck.size() > heartbeatsBefore + 20);
         assertThat(peerLostEvents)
                 .singleElement()
                 .isInstanceOfSatisfying(
                         ReplicaEvent.PeerLost.class,
                         event -> {
-                            assertThat(event.runRight()).isEqualTo(LOCAL);
+                            assertThat(event.replicaId()).isEqualTo(LOCAL);
                             assertThat(event.peer()).isEqualTo(PEER);
                         });
     }
 
     @Test
     void secondarySendsNothingUntilFirstHeartbeatArrives() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(300));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, false), true));
         // Let time pass by counting the heartbeats of a second pair.
-        var otherReplica = runRight(9, "alpha");
-        heartbeats.tell(
+        var otherReplica = replicaId(9, "alpha");
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(
-                        new ActivePair(otherReplica, runRight(10, "beta"), true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 20);
-        assertThat(unconnectedHeartbeats).doesNotContain(LOCAL);
-        assertThat(peerLostEvents).noneMatch(event -> event.runRight().equals(LOCAL));
-        heartbeats.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
-        await().atMost(Duration.ofSeconds(30)).until(() -> connectedHeartbeats.contains(LOCAL));
+                        new ActivePair(otherReplica, replicaId(10, "beta"), true), true));
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 20);
+        assertThat(heartbeatsWithoutAck).doesNotContain(LOCAL);
+        assertThat(peerLostEvents).noneMatch(event -> event.replicaId().equals(LOCAL));
+        actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, false));
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithAck.contains(LOCAL));
     }
 
     /**
@@ -307,12 +307,12 @@ class PairHeartbeatsTest {
      */
     @Test
     void primaryHasShorterTimeoutThanSecondary() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(300));
+        var actor = spawnActor(Duration.ofMillis(300));
         var asPrimary = new ActivePair(LOCAL, PEER, true);
-        var asSecondary = new ActivePair(runRight(9, "alpha"), runRight(10, "beta"), false);
+        var asSecondary = new ActivePair(replicaId(9, "alpha"), replicaId(10, "beta"), false);
         for (var pair : List.of(asPrimary, asSecondary)) {
-            heartbeats.tell(new PairHeartbeats.StartMonitoring(pair, false));
-            heartbeats.tell(new PairHeartbeats.Heartbeat(pair.peer(), pair.local(), true));
+            actor.tell(new PairHeartbeats.StartMonitoring(pair, false));
+            actor.tell(new PairHeartbeats.Heartbeat(pair.peer(), pair.local(), true));
         }
         await().atMost(Duration.ofSeconds(30)).until(() -> peerLostEvents.size() == 2);
         assertThat(peerLostEvents)
@@ -358,35 +358,35 @@ class PairHeartbeatsTest {
             await().atMost(Duration.ofSeconds(30))
                     .until(() -> renewalRequests.get() > 1 || !peerLostEvents.isEmpty());
 
-            spawnHeartbeats(Duration.ofMillis(60))
+            spawnActor(Duration.ofMillis(60))
                     .tell(
                             new PairHeartbeats.StartMonitoring(
                                     new ActivePair(PEER, LOCAL, true), false));
 
             await().atMost(Duration.ofSeconds(30)).until(() -> peerLostEvents.size() == 2);
             assertThat(peerLostEvents)
-                    .extracting(ReplicaEvent::runRight)
+                    .extracting(ReplicaEvent::replicaId)
                     .containsExactly(PEER, LOCAL);
         }
     }
 
     @Test
     void stopsHeartbeatsWhenMonitoringStops() {
-        var heartbeats = spawnHeartbeats(Duration.ofMillis(60));
-        heartbeats.tell(
+        var actor = spawnActor(Duration.ofMillis(60));
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(new ActivePair(LOCAL, PEER, true), true));
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.contains(LOCAL));
-        heartbeats.tell(new PairHeartbeats.StopMonitoring(LOCAL));
-        var otherReplica = runRight(9, "alpha");
-        heartbeats.tell(
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.contains(LOCAL));
+        actor.tell(new PairHeartbeats.StopMonitoring(LOCAL));
+        var otherReplica = replicaId(9, "alpha");
+        actor.tell(
                 new PairHeartbeats.StartMonitoring(
-                        new ActivePair(otherReplica, runRight(10, "beta"), true), true));
+                        new ActivePair(otherReplica, replicaId(10, "beta"), true), true));
         await().atMost(Duration.ofSeconds(30))
                 .until(() ->
                         peerLostEvents.stream()
-                                .anyMatch(event -> event.runRight().equals(otherReplica)));
-        unconnectedHeartbeats.clear();
-        await().atMost(Duration.ofSeconds(30)).until(() -> unconnectedHeartbeats.size() > 10);
-        assertThat(unconnectedHeartbeats).doesNotContain(LOCAL);
+                                .anyMatch(event -> event.replicaId().equals(otherReplica)));
+        heartbeatsWithoutAck.clear();
+        await().atMost(Duration.ofSeconds(30)).until(() -> heartbeatsWithoutAck.size() > 10);
+        assertThat(heartbeatsWithoutAck).doesNotContain(LOCAL);
     }
 }

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 class ComponentActorTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
-    private static final List<Component> HEALTHY =
+    private static final List<Component> HEALTHY_READING =
             List.of(new Component(Kind.DISK, "/srv", Health.HEALTHY, ""));
 
     private static final Duration FAST_POLL_INTERVAL = Duration.ofMillis(10);
@@ -76,16 +76,16 @@ class ComponentActorTest {
                 SLOW_POLL_INTERVAL,
                 () -> {
                     polls.countDown();
-                    return HEALTHY;
+                    return HEALTHY_READING;
                 });
         assertThat(polls.await(60, TimeUnit.SECONDS)).isTrue();
-        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(nextReport()).isEqualTo(HEALTHY_READING);
         assertThat(reports).isEmpty();
     }
 
     @Test
     void diskThatHangsOnFirstPollIsReportedAsFailed() throws InterruptedException {
-        var release = new CountDownLatch(1);
+        var unblockPoll = new CountDownLatch(1);
         var unknownDisk = new Component(Kind.DISK, "/srv", Health.UNKNOWN, "no reading yet");
         KIT.spawn(
                 ComponentActor.create(
@@ -93,34 +93,34 @@ class ComponentActorTest {
                                 List.of(unknownDisk),
                                 FAST_POLL_INTERVAL,
                                 () -> {
-                                    await(release);
-                                    return HEALTHY;
+                                    await(unblockPoll);
+                                    return HEALTHY_READING;
                                 }),
                         Duration.ofHours(1),
                         reports::add));
         while (nextReport().getFirst().health() != Health.FAILED) {
             // Skip the initial UNKNOWN reports.
         }
-        release.countDown();
+        unblockPoll.countDown();
     }
 
     @Test
     void hangingPollIsReportedAsFailureUntilItReturns() throws InterruptedException {
-        var firstPoll = new CountDownLatch(1);
-        var recovered = new CountDownLatch(1);
+        var firstPollDone = new CountDownLatch(1);
+        var unblockPoll = new CountDownLatch(1);
         startActor(
                 FAST_POLL_INTERVAL,
                 () -> {
-                    if (firstPoll.getCount() == 0) {
-                        await(recovered);
+                    if (firstPollDone.getCount() == 0) {
+                        await(unblockPoll);
                     }
-                    firstPoll.countDown();
-                    return HEALTHY;
+                    firstPollDone.countDown();
+                    return HEALTHY_READING;
                 });
-        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(nextReport()).isEqualTo(HEALTHY_READING);
         assertThat(nextReport()).extracting(Component::health).containsExactly(Health.FAILED);
-        recovered.countDown();
-        assertThat(nextReport()).isEqualTo(HEALTHY);
+        unblockPoll.countDown();
+        assertThat(nextReport()).isEqualTo(HEALTHY_READING);
     }
 
     /**
@@ -134,7 +134,7 @@ class ComponentActorTest {
                 FAST_POLL_INTERVAL,
                 () -> {
                     await(polls);
-                    return HEALTHY;
+                    return HEALTHY_READING;
                 });
         KIT.spawn(
                 ComponentActor.create(
@@ -143,26 +143,26 @@ class ComponentActorTest {
                                 FAST_POLL_INTERVAL,
                                 () -> {
                                     polls.countDown();
-                                    return HEALTHY;
+                                    return HEALTHY_READING;
                                 }),
                         Duration.ofHours(1),
                         _ -> {}));
-        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(nextReport()).isEqualTo(HEALTHY_READING);
     }
 
     @Test
     void sensorExceptionIsReportedAsUnknownHealth() throws InterruptedException {
-        var firstPoll = new CountDownLatch(1);
+        var firstPollDone = new CountDownLatch(1);
         startActor(
                 SLOW_POLL_INTERVAL,
                 () -> {
-                    if (firstPoll.getCount() == 0) {
+                    if (firstPollDone.getCount() == 0) {
                         throw new IllegalStateException("broken");
                     }
-                    firstPoll.countDown();
-                    return HEALTHY;
+                    firstPollDone.countDown();
+                    return HEALTHY_READING;
                 });
-        assertThat(nextReport()).isEqualTo(HEALTHY);
+        assertThat(nextReport()).isEqualTo(HEALTHY_READING);
         assertThat(nextReport()).extracting(Component::health).containsExactly(Health.UNKNOWN);
     }
 

@@ -25,7 +25,7 @@ class DrillActorTest {
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
     private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(60);
 
-    private final TestProbe<DrillActor.Consent> probe = KIT.createTestProbe();
+    private final TestProbe<DrillActor.DrillReply> probe = KIT.createTestProbe();
     private final FakeIsolation isolation = new FakeIsolation();
     private final ActorRef<DrillActor.Message> drillActor = KIT.spawn(DrillActor.create(isolation));
 
@@ -36,7 +36,7 @@ class DrillActorTest {
 
     private static final class FakeIsolation implements NetworkIsolation {
         private volatile Optional<String> missingPrerequisite = Optional.empty();
-        private final BlockingQueue<Duration> isolations = new LinkedBlockingQueue<>();
+        private final BlockingQueue<Duration> requestedDurations = new LinkedBlockingQueue<>();
 
         @Override
         public CompletionStage<Optional<String>> checkPrerequisites() {
@@ -45,7 +45,7 @@ class DrillActorTest {
 
         @Override
         public CompletionStage<Void> isolate(Duration duration) {
-            isolations.add(duration);
+            requestedDurations.add(duration);
             return CompletableFuture.completedFuture(null);
         }
 
@@ -60,23 +60,23 @@ class DrillActorTest {
         return probe.receiveMessage(REPLY_TIMEOUT).refusal();
     }
 
-    private Optional<String> checkIdle() {
+    private Optional<String> busyReason() {
         drillActor.tell(new DrillActor.CheckIdle(probe.ref()));
         return probe.receiveMessage(REPLY_TIMEOUT).refusal();
     }
 
     @Test
     void refusesConcurrentDrills() throws Exception {
-        assertThat(checkIdle()).isEmpty();
+        assertThat(busyReason()).isEmpty();
         assertThat(prepare()).isEmpty();
-        assertThat(checkIdle()).as("a drill of another server").isPresent();
+        assertThat(busyReason()).as("a drill of another server").isPresent();
         assertThat(prepare()).as("a second drill of this server").isPresent();
 
         drillActor.tell(new DrillActor.Isolate());
 
-        assertThat(isolation.isolations.poll(60, TimeUnit.SECONDS))
+        assertThat(isolation.requestedDurations.poll(60, TimeUnit.SECONDS))
                 .isEqualTo(DrillActor.ISOLATION_DURATION);
-        assertThat(checkIdle()).isPresent();
+        assertThat(busyReason()).isPresent();
     }
 
     @Test
@@ -86,7 +86,7 @@ class DrillActorTest {
         assertThat(prepare()).hasValue("nft is not installed");
         drillActor.tell(new DrillActor.Isolate());
 
-        assertThat(checkIdle()).as("idle after all earlier messages were processed").isEmpty();
-        assertThat(isolation.isolations).isEmpty();
+        assertThat(busyReason()).as("idle after all earlier messages were processed").isEmpty();
+        assertThat(isolation.requestedDurations).isEmpty();
     }
 }

@@ -48,7 +48,7 @@ class FailoverCheckTest {
         return new Candidate(Samples.spec(name), List.of(diskConflicts));
     }
 
-    private CompletionStage<List<String>> check(VmSpec vm) {
+    private CompletionStage<List<String>> fakeCheck(VmSpec vm) {
         checkCount.incrementAndGet();
         return CompletableFuture.completedFuture(
                 vm.name().equals(DB) ? List.of("No bridge.", "No kernel.") : List.of());
@@ -62,7 +62,7 @@ class FailoverCheckTest {
 
     @Test
     void checksNewVmImmediatelyAndCachesResults() throws InterruptedException {
-        var actor = KIT.spawn(FailoverCheck.create(() -> candidates, this::check, reports::add));
+        var actor = KIT.spawn(FailoverCheck.create(() -> candidates, this::fakeCheck, reports::add));
         actor.tell(new FailoverCheck.Tick());
         assertThat(nextReport()).isEmpty();
 
@@ -83,9 +83,9 @@ class FailoverCheckTest {
      */
     @Test
     void hangingCheckDoesNotBlockChecksOfOtherVms() {
-        var firstHanging = new VmName("one");
-        var secondHanging = new VmName("two");
-        candidates = List.of(candidate(firstHanging), candidate(secondHanging), candidate(DB));
+        var firstHangingVm = new VmName("one");
+        var secondHangingVm = new VmName("two");
+        candidates = List.of(candidate(firstHangingVm), candidate(secondHangingVm), candidate(DB));
         var checkedVms = new ConcurrentLinkedQueue<VmName>();
         var actor =
                 KIT.spawn(
@@ -94,7 +94,7 @@ class FailoverCheckTest {
                                 vm -> {
                                     checkedVms.add(vm.name());
                                     return vm.name().equals(DB)
-                                            ? check(vm)
+                                            ? fakeCheck(vm)
                                             : new CompletableFuture<>();
                                 },
                                 reports::add,
@@ -107,10 +107,10 @@ class FailoverCheckTest {
                 });
         assertThat(reports)
                 .anyMatch(
-                        report -> report.keySet().equals(Set.of(firstHanging, secondHanging, DB)));
+                        report -> report.keySet().equals(Set.of(firstHangingVm, secondHangingVm, DB)));
         assertThat(checkedVms)
                 .as("a check that still hangs is not repeated")
-                .containsOnlyOnce(firstHanging, secondHanging);
+                .containsOnlyOnce(firstHangingVm, secondHangingVm);
     }
 
     @Test
@@ -124,7 +124,7 @@ class FailoverCheckTest {
                                     computeCount.incrementAndGet();
                                     return manyCandidates;
                                 },
-                                this::check,
+                                this::fakeCheck,
                                 reports::add))
                 .tell(new FailoverCheck.Tick());
 
@@ -136,7 +136,7 @@ class FailoverCheckTest {
     @Test
     void reportsDiskConflictWithoutRunningCheck() throws InterruptedException {
         candidates = List.of(candidate(DB, "VM 'web' uses the same disk."));
-        KIT.spawn(FailoverCheck.create(() -> candidates, this::check, reports::add))
+        KIT.spawn(FailoverCheck.create(() -> candidates, this::fakeCheck, reports::add))
                 .tell(new FailoverCheck.Tick());
 
         assertThat(nextReport()).isEqualTo(Map.of(DB, "VM 'web' uses the same disk."));

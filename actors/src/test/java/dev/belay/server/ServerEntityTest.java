@@ -43,7 +43,7 @@ import org.junit.jupiter.api.Test;
  * powering it off.
  */
 class ServerEntityTest {
-    private static final Incarnation I1 = new Incarnation(1);
+    private static final Incarnation INCARNATION_1 = new Incarnation(1);
     private static final LeaseTerms DEFAULT_LEASE_TERMS =
             new LeaseTerms(Duration.ofMillis(250), Duration.ofMillis(50), Duration.ofMillis(50));
     private static final VmName WEB = new VmName("web");
@@ -57,12 +57,12 @@ class ServerEntityTest {
 
     private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
 
-    private ServerName name = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
-    private final TestProbe<ServerAction> actions = KIT.createTestProbe();
+    private ServerName serverName = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
+    private final TestProbe<ServerAction> actionProbe = KIT.createTestProbe();
     private final CompletableFuture<FenceAgent.Result> powerOffResult = new CompletableFuture<>();
-    private final List<String> refusals = new CopyOnWriteArrayList<>();
+    private final List<String> admissionRefusals = new CopyOnWriteArrayList<>();
     private boolean hasFenceAgent;
-    private boolean reachable;
+    private boolean isServerReachable;
     private LeaseTerms leaseTerms = DEFAULT_LEASE_TERMS;
     private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState>
             serverEntity;
@@ -86,27 +86,27 @@ class ServerEntityTest {
         }
 
         @Override
-        public Duration longestLeaseWait() {
+        public Duration longestLeaseExpiryWait() {
             throw new AssertionError("the wait must use the lease terms in the journal");
         }
 
         @Override
-        public CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposed, boolean change) {
+        public CompletionStage<LeaseTerms> proposeLeaseTerms(LeaseTerms proposed, boolean allowChange) {
             return CompletableFuture.completedFuture(leaseTerms);
         }
 
         @Override
         public void refuseAdmission(ServerName server, String reason) {
-            refusals.add(reason);
+            admissionRefusals.add(reason);
         }
 
         @Override
-        public Duration coolDown() {
+        public Duration quarantineCoolDown() {
             return Duration.ofSeconds(2);
         }
 
         @Override
-        public boolean isArmed() {
+        public boolean isFailoverEnabled() {
             return true;
         }
 
@@ -121,20 +121,20 @@ class ServerEntityTest {
         }
 
         @Override
-        public Optional<Duration> fenceAfterSilence() {
+        public Optional<Duration> silenceBeforeFencing() {
             return Optional.empty();
         }
 
         @Override
         public boolean isReachable(ServerName server) {
-            return reachable;
+            return isServerReachable;
         }
 
         @Override
         public FenceAgent fenceAgent() {
             return new FenceAgent() {
                 @Override
-                public boolean handles(ServerName server) {
+                public boolean isConfiguredFor(ServerName server) {
                     return hasFenceAgent;
                 }
 
@@ -156,11 +156,11 @@ class ServerEntityTest {
     }
 
     @BeforeEach
-    void spawn() {
+    void spawnAdmittedServerWithVm() {
         serverEntity =
                 EventSourcedBehaviorTestKit.create(
                         KIT.system(),
-                        ServerEntity.create(name, new FakeEnvironment(actions.ref())),
+                        ServerEntity.create(serverName, new FakeEnvironment(actionProbe.ref())),
                         EventSourcedBehaviorTestKit.disabledSerializationSettings());
         serverEntity.runCommand(
                 new ServerEntity.Join(
@@ -173,28 +173,28 @@ class ServerEntityTest {
                                 Optional.empty()),
                         "10.0.0.1",
                         false));
-        actions.expectMessage(
+        actionProbe.expectMessage(
                 new ServerAction.NotifyAdmitted(
-                        new ServerState.Server(name, I1, "boot-a", 4096, Optional.of(leaseTerms))));
+                        new ServerState.Server(serverName, INCARNATION_1, "boot-a", 4096, Optional.of(leaseTerms))));
         serverEntity.runCommand(
                 new ServerEntity.DeliverInput(new ServerInput.Reserve(WEB, new Epoch(1), 256)));
-        actions.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.Reserved(name, I1, new Epoch(1))));
+        actionProbe.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.Reserved(serverName, INCARNATION_1, new Epoch(1))));
     }
 
     /** Spawns an entity whose lease does not expire during the test. */
     private void spawnWithLongLease() {
-        name = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
+        serverName = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
         leaseTerms =
                 new LeaseTerms(
                         Duration.ofMinutes(5),
-                        DEFAULT_LEASE_TERMS.renewal(),
+                        DEFAULT_LEASE_TERMS.renewalInterval(),
                         DEFAULT_LEASE_TERMS.margin());
-        spawn();
+        spawnAdmittedServerWithVm();
     }
 
     @AfterAll
-    static void stop() {
+    static void shutDownTestKit() {
         KIT.shutdownTestKit();
     }
 
@@ -207,11 +207,11 @@ class ServerEntityTest {
     void persistsFencingBeforeNotifyingVms() {
         var result = serverEntity.runCommand(serverLost());
 
-        assertThat(result.event()).isInstanceOf(ServerEvent.ServerFenced.class);
-        actions.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
+        assertThat(result.event()).isInstanceOf(ServerEvent.FencingBegan.class);
+        actionProbe.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
         advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
-        assertThat(actions.receiveMessage())
+        assertThat(actionProbe.receiveMessage())
                 .isInstanceOfSatisfying(
                         ServerAction.NotifyVm.class,
                         action ->
@@ -220,17 +220,17 @@ class ServerEntityTest {
     }
 
     @Test
-    void restartsWaitForLeaseExpiryAfterRecovery() {
+    void waitsForLeaseExpiryAgainAfterEntityRestart() {
         serverEntity.runCommand(serverLost());
-        actions.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
+        actionProbe.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
 
         serverEntity.restart();
 
-        actions.expectMessage(
-                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(name, I1, List.of())));
+        actionProbe.expectMessage(
+                new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(serverName, INCARNATION_1, List.of())));
         advanceTime(DEFAULT_LEASE_TERMS.expiryWait());
-        assertThat(actions.receiveMessage())
+        assertThat(actionProbe.receiveMessage())
                 .isInstanceOfSatisfying(
                         ServerAction.NotifyVm.class,
                         action ->
@@ -248,7 +248,7 @@ class ServerEntityTest {
         serverEntity.runCommand(
                 new ServerEntity.Join(
                         new ServerInput.Join(
-                                "boot-b", 4096, I1, true, leaseTerms, Optional.empty()),
+                                "boot-b", 4096, INCARNATION_1, true, leaseTerms, Optional.empty()),
                         "10.0.0.1",
                         false));
 
@@ -266,19 +266,19 @@ class ServerEntityTest {
         var longerTerms =
                 new LeaseTerms(
                         Duration.ofSeconds(5),
-                        DEFAULT_LEASE_TERMS.renewal(),
+                        DEFAULT_LEASE_TERMS.renewalInterval(),
                         DEFAULT_LEASE_TERMS.margin());
 
         var result =
                 serverEntity.runCommand(
                         new ServerEntity.Join(
                                 new ServerInput.Join(
-                                        "boot-b", 4096, I1, true, longerTerms, Optional.empty()),
+                                        "boot-b", 4096, INCARNATION_1, true, longerTerms, Optional.empty()),
                                 "10.0.0.1",
                                 false));
 
         assertThat(result.hasNoEvents()).isTrue();
-        assertThat(refusals)
+        assertThat(admissionRefusals)
                 .singleElement()
                 .asString()
                 .contains("duration = 5000 ms", "duration = 250 ms", "configuration file");
@@ -299,7 +299,7 @@ class ServerEntityTest {
     @Test
     void ignoresLossReportForEarlierIncarnation() {
         var lossReport =
-                new ServerFailureDetector.ServerLost(name, List.of(), 1, 2, false, Duration.ZERO);
+                new ServerFailureDetector.ServerLost(serverName, List.of(), 1, 2, false, Duration.ZERO);
 
         var result =
                 serverEntity.runCommand(
@@ -308,7 +308,7 @@ class ServerEntityTest {
         assertThat(result.hasNoEvents()).isTrue();
         assertThat(
                         serverEntity
-                                .runCommand(new ServerEntity.LivenessReported(lossReport, I1))
+                                .runCommand(new ServerEntity.LivenessReported(lossReport, INCARNATION_1))
                                 .events())
                 .isNotEmpty();
     }
@@ -355,13 +355,13 @@ class ServerEntityTest {
 
     @Test
     void rejectsPowerOffConfirmationForReachableServer() {
-        reachable = true;
+        isServerReachable = true;
 
         var result =
                 serverEntity.<Reply<ServerState>>runCommand(
                         (ActorRef<Reply<ServerState>> replyTo) ->
                                 new ServerEntity.Request(
-                                        new ServerInput.ConfirmOff(I1, false), replyTo));
+                                        new ServerInput.ConfirmOff(INCARNATION_1, false), replyTo));
 
         assertThat(result.hasNoEvents()).isTrue();
         assertThat(result.reply()).isInstanceOf(Reply.Refused.class);
@@ -375,7 +375,7 @@ class ServerEntityTest {
                                 new ServerInput.Join(
                                         "boot-x",
                                         4096,
-                                        I1,
+                                        INCARNATION_1,
                                         true,
                                         DEFAULT_LEASE_TERMS,
                                         Optional.empty()),
@@ -392,10 +392,10 @@ class ServerEntityTest {
     @Test
     void batchesReservationsThatArriveDuringWrite() {
         var unblockWrites = new CountDownLatch(1);
-        var writes = new AtomicInteger();
+        var writeCount = new AtomicInteger();
         var otherServer = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
         var entity =
-                KIT.spawn(ServerEntity.create(otherServer, new FakeEnvironment(actions.ref())));
+                KIT.spawn(ServerEntity.create(otherServer, new FakeEnvironment(actionProbe.ref())));
         entity.tell(
                 new ServerEntity.Join(
                         new ServerInput.Join(
@@ -407,31 +407,31 @@ class ServerEntityTest {
                                 Optional.empty()),
                         "10.0.0.1",
                         false));
-        actions.expectMessageClass(ServerAction.NotifyAdmitted.class);
+        actionProbe.expectMessageClass(ServerAction.NotifyAdmitted.class);
         var journal = PersistenceTestKit.create(KIT.system());
         journal.withPolicy((id, operation) -> {
             if (id.endsWith(otherServer.value()) && operation instanceof WriteEvents) {
-                writes.incrementAndGet();
+                writeCount.incrementAndGet();
                 await(unblockWrites);
             }
             return ProcessingSuccess.getInstance();
         });
         try {
-            for (int vm = 0; vm < 20; vm++) {
+            for (int i = 0; i < 20; i++) {
                 entity.tell(
                         new ServerEntity.DeliverInput(
                                 new ServerInput.Reserve(
-                                        new VmName("vm-" + vm), new Epoch(1), 100)));
+                                        new VmName("vm-" + i), new Epoch(1), 100)));
             }
             unblockWrites.countDown();
 
-            for (int vm = 0; vm < 20; vm++) {
-                actions.expectMessage(
+            for (int i = 0; i < 20; i++) {
+                actionProbe.expectMessage(
                         new ServerAction.NotifyVm(
-                                new VmName("vm-" + vm),
-                                new VmInput.Reserved(otherServer, I1, new Epoch(1))));
+                                new VmName("vm-" + i),
+                                new VmInput.Reserved(otherServer, INCARNATION_1, new Epoch(1))));
             }
-            assertThat(writes.get()).isBetween(1, 2);
+            assertThat(writeCount.get()).isBetween(1, 2);
         } finally {
             journal.resetPolicy();
         }
@@ -448,6 +448,6 @@ class ServerEntityTest {
     private ServerEntity.Message serverLost() {
         return new ServerEntity.DeliverInput(
                 new ServerInput.Lost(
-                        I1, List.of(), 1, 2, true, false, ServerInput.FencingMode.AT_ONCE, 1));
+                        INCARNATION_1, List.of(), 1, 2, true, false, ServerInput.FencingMode.AT_ONCE, 1));
     }
 }

@@ -46,13 +46,13 @@ class ServerHealthTest {
     @Test
     void repeatsHealthyReportsLessOftenThanUnhealthyReports() {
         int ticks = 200;
-        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I2)));
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.INCARNATION_2)));
         for (int i = 0; i < ticks; i++) {
             healthActor.tell(new ServerHealth.Tick());
         }
         awaitAllReports();
         assertThat(reports)
-                .contains(new ServerInput.ComponentsReported(Samples.I2, List.of()))
+                .contains(new ServerInput.ComponentsReported(Samples.INCARNATION_2, List.of()))
                 .hasSizeBetween(ticks / 10, ticks / 2);
 
         reports.clear();
@@ -68,10 +68,10 @@ class ServerHealthTest {
     void reportsNothingWhileServerIsNotAdmitted() {
         healthActor.tell(new ServerHealth.SensorReported("uplinks", List.of(Samples.NO_CARRIER)));
         healthActor.tell(new ServerHealth.PrerequisitesChecked(MISSING_PREREQUISITES));
-        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I2)));
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.INCARNATION_2)));
         healthActor.tell(new ServerHealth.IncarnationChanged(Optional.empty()));
         healthActor.tell(new ServerHealth.Tick());
-        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I3)));
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.INCARNATION_3)));
         awaitAllReports();
         assertThat(reports).isEmpty();
     }
@@ -82,11 +82,11 @@ class ServerHealthTest {
      */
     private void awaitAllReports() {
         var marker =
-                new ServerInput.MissingPrerequisitesReported(Samples.I3, MISSING_PREREQUISITES);
-        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I3)));
+                new ServerInput.MissingPrerequisitesReported(Samples.INCARNATION_3, MISSING_PREREQUISITES);
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.INCARNATION_3)));
         healthActor.tell(new ServerHealth.PrerequisitesChecked(MISSING_PREREQUISITES));
         await().atMost(Duration.ofSeconds(60)).until(() -> reports.contains(marker));
         reports.remove(marker);
-        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.I2)));
+        healthActor.tell(new ServerHealth.IncarnationChanged(Optional.of(Samples.INCARNATION_2)));
     }
 }

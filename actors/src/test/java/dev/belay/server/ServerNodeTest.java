@@ -12,7 +12,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.replica.EpochFloorStore;
 import dev.belay.replica.Hypervisor;
@@ -62,8 +62,8 @@ class ServerNodeTest {
             new CompletableFuture<>();
     private final CompletableFuture<Object> requestedStopMode = new CompletableFuture<>();
     private final BlockingQueue<VmInput> vmReports = new LinkedBlockingQueue<>();
-    private final BlockingQueue<RunRight> startedReplicas = new LinkedBlockingQueue<>();
-    private final Map<RunRight, CompletableFuture<ReplicaStatus>> startResults =
+    private final BlockingQueue<ReplicaId> startedReplicas = new LinkedBlockingQueue<>();
+    private final Map<ReplicaId, CompletableFuture<ReplicaStatus>> startResults =
             new ConcurrentHashMap<>();
 
     @AfterAll
@@ -84,8 +84,8 @@ class ServerNodeTest {
                             case "runningReplicas" -> List.of(RUNNING_PRIMARY);
                             case "guestProblem" -> Optional.empty();
                             case "start" -> {
-                                startedReplicas.add((RunRight) arguments[0]);
-                                yield startResult((RunRight) arguments[0]);
+                                startedReplicas.add((ReplicaId) arguments[0]);
+                                yield startResult((ReplicaId) arguments[0]);
                             }
                             case "stop" -> {
                                 requestedStopMode.complete(arguments[2]);
@@ -107,13 +107,13 @@ class ServerNodeTest {
     }
 
     private ServerNode.Dependencies dependencies(LeaseRenewer leaseRenewer) {
-        var file = new IncarnationFile(directory.resolve("incarnation"), LEASE_TERMS);
-        file.write(new IncarnationFile.Entry(BOOT_ID, Samples.I2, false));
+        var incarnationFile = new IncarnationFile(directory.resolve("incarnation"), LEASE_TERMS);
+        incarnationFile.write(new IncarnationFile.Entry(BOOT_ID, Samples.INCARNATION_2, false));
         return new ServerNode.Dependencies(
                 fakeHypervisor(),
                 CompletableFuture.completedFuture(List.of(RUNNING_PRIMARY)),
                 leaseRenewer,
-                file,
+                incarnationFile,
                 new EpochFloorStore(directory),
                 BOOT_ID,
                 Samples.MEMORY_MIB,
@@ -127,8 +127,8 @@ class ServerNodeTest {
                 false);
     }
 
-    private CompletableFuture<ReplicaStatus> startResult(RunRight runRight) {
-        return startResults.computeIfAbsent(runRight, _ -> new CompletableFuture<>());
+    private CompletableFuture<ReplicaStatus> startResult(ReplicaId replicaId) {
+        return startResults.computeIfAbsent(replicaId, _ -> new CompletableFuture<>());
     }
 
     private static LeaseRenewer createLeaseRenewer() {
@@ -137,23 +137,23 @@ class ServerNodeTest {
                 (_, _) -> CompletableFuture.completedFuture(Verdict.GRANTED),
                 System::nanoTime,
                 Duration.ofMinutes(5),
-                LEASE_TERMS.renewal(),
+                LEASE_TERMS.renewalInterval(),
                 (_, _) -> {});
     }
 
     private ActorRef<ServerNode.Message> spawnAdmittedNode(LeaseRenewer leaseRenewer) {
         var node = KIT.spawn(ServerNode.create(dependencies(leaseRenewer), () -> Duration.ZERO));
-        var admitted =
+        var server =
                 new ServerState.Server(
                         Samples.ALPHA,
-                        Samples.I2,
+                        Samples.INCARNATION_2,
                         BOOT_ID,
                         Samples.MEMORY_MIB,
                         Optional.of(LEASE_TERMS));
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
-                    node.tell(new ServerNode.Admitted(admitted));
-                    return leaseRenewer.heldIncarnation().equals(Samples.I2);
+                    node.tell(new ServerNode.Admitted(server));
+                    return leaseRenewer.heldIncarnation().equals(Samples.INCARNATION_2);
                 });
         return node;
     }
@@ -162,7 +162,7 @@ class ServerNodeTest {
         var name = new VmName(vm);
         var spec = Samples.spec(name);
         return new VmAction.StartReplica(
-                new RunRight(name, Samples.E7, Samples.ALPHA, Samples.I2),
+                new ReplicaId(name, Samples.EPOCH_7, Samples.ALPHA, Samples.INCARNATION_2),
                 spec.withPriority(priority),
                 DiskHistory.NONE);
     }
@@ -172,25 +172,25 @@ class ServerNodeTest {
         try (var leaseRenewer = createLeaseRenewer()) {
             leaseRenewer.start();
             var node = spawnAdmittedNode(leaseRenewer);
-            await().atMost(Duration.ofSeconds(60)).until(leaseRenewer::isValid);
-            var first = startCommand("first", 100);
-            var low = startCommand("low", 1);
-            var high = startCommand("high", 100);
-            for (var command : List.of(first, low, high)) {
+            await().atMost(Duration.ofSeconds(60)).until(leaseRenewer::hasValidLease);
+            var firstStart = startCommand("first", 100);
+            var lowPriorityStart = startCommand("low", 1);
+            var highPriorityStart = startCommand("high", 100);
+            for (var command : List.of(firstStart, lowPriorityStart, highPriorityStart)) {
                 node.tell(new ServerNode.ForwardToReplica(command));
             }
-            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(first.runRight());
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(firstStart.replicaId());
             var probe = KIT.<ServerNode.QueuePositions>createTestProbe();
             node.tell(new ServerNode.GetQueuePositions(probe.getRef()));
             assertThat(probe.receiveMessage().byVm())
-                    .isEqualTo(Map.of(high.runRight().vm(), 1, low.runRight().vm(), 2));
+                    .isEqualTo(Map.of(highPriorityStart.replicaId().vm(), 1, lowPriorityStart.replicaId().vm(), 2));
 
-            startResult(first.runRight())
-                    .complete(new ReplicaStatus(first.runRight(), true, "", new PairRole.Alone()));
-            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(high.runRight());
-            startResult(high.runRight())
-                    .complete(new ReplicaStatus(high.runRight(), false, "", new PairRole.Alone()));
-            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(low.runRight());
+            startResult(firstStart.replicaId())
+                    .complete(new ReplicaStatus(firstStart.replicaId(), true, "", new PairRole.Alone()));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(highPriorityStart.replicaId());
+            startResult(highPriorityStart.replicaId())
+                    .complete(new ReplicaStatus(highPriorityStart.replicaId(), false, "", new PairRole.Alone()));
+            assertThat(startedReplicas.poll(60, TimeUnit.SECONDS)).isEqualTo(lowPriorityStart.replicaId());
         }
     }
 

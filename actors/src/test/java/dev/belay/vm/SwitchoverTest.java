@@ -13,7 +13,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.ProtectionLevel;
@@ -47,21 +47,21 @@ class SwitchoverTest {
                             .withFallback(EventSourcedBehaviorTestKit.config()));
 
     private static final AtomicInteger ENTITY_COUNTER = new AtomicInteger();
-    private static final Incarnation I1 = new Incarnation(1);
+    private static final Incarnation INCARNATION = new Incarnation(1);
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BETA = new ServerName("beta");
     private static final QemuInfo QEMU =
             new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
 
     private final VmName name = new VmName("pair-" + ENTITY_COUNTER.incrementAndGet());
-    private final RunRight primary = new RunRight(name, new Epoch(1), ALPHA, I1);
-    private final RunRight secondary = new RunRight(name, new Epoch(2), BETA, I1);
+    private final ReplicaId primary = new ReplicaId(name, new Epoch(1), ALPHA, INCARNATION);
+    private final ReplicaId secondary = new ReplicaId(name, new Epoch(2), BETA, INCARNATION);
     private final TestProbe<Reply<VmState>> replies = KIT.createTestProbe();
     private volatile boolean isBetaReachable = true;
     private EventSourcedBehaviorTestKit<VmEntity.Message, VmEvent, VmState> vmEntity;
 
     @BeforeEach
-    void createReplicatedVm() {
+    void createLockstepVm() {
         var shard = KIT.<ClusterSharding.ShardCommand>createTestProbe();
         vmEntity =
                 EventSourcedBehaviorTestKit.create(
@@ -73,9 +73,9 @@ class SwitchoverTest {
                 new VmEntity.Request(
                         new VmInput.Create(spec, true),
                         KIT.<Reply<VmState>>createTestProbe().ref()));
-        deliver(new VmInput.Reserved(ALPHA, I1, primary.epoch()));
+        deliver(new VmInput.Reserved(ALPHA, INCARNATION, primary.epoch()));
         deliver(new VmInput.ReplicaStarted(primary, "pid 1", List.of()));
-        deliver(new VmInput.Reserved(BETA, I1, secondary.epoch()));
+        deliver(new VmInput.Reserved(BETA, INCARNATION, secondary.epoch()));
         deliver(new VmInput.SyncCompleted(primary, secondary, List.of()));
         assertThat(deliver(new VmInput.SyncConfirmed(primary, secondary)))
                 .isInstanceOf(VmState.Lockstep.class);
@@ -178,7 +178,7 @@ class SwitchoverTest {
         private static ClusterView.ServerView server(ServerName name, boolean reachable) {
             return new ClusterView.ServerView(
                     name,
-                    I1,
+                    INCARNATION,
                     true,
                     reachable,
                     false,
@@ -191,12 +191,12 @@ class SwitchoverTest {
         }
 
         @Override
-        public Duration longestLeaseWait() {
+        public Duration longestLeaseExpiryWait() {
             return Duration.ofMillis(100);
         }
 
         @Override
-        public void setCoordinator(VmName vm, boolean isLocal) {}
+        public void setCoordinatedLocally(VmName vm, boolean isLocal) {}
 
         @Override
         public void dispatch(VmName vm, VmAction action) {

@@ -13,7 +13,7 @@ import dev.belay.entity.Reply;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -33,12 +33,12 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests the event-sourced actor (entity) that manages one VM: which events it persists and which
- * actions it dispatches. A {@code RunRight} permits one server to run the VM.
+ * actions it dispatches. A {@code ReplicaId} permits one server to run the VM.
  */
 class VmEntityTest {
     private static final ServerName ALPHA = new ServerName("alpha");
-    private static final Incarnation I1 = new Incarnation(1);
-    private static final Epoch E1 = new Epoch(1);
+    private static final Incarnation INCARNATION_1 = new Incarnation(1);
+    private static final Epoch EPOCH_1 = new Epoch(1);
     private static final ActorTestKit KIT =
             ActorTestKit.create(
                     ConfigFactory.parseString("pekko.loglevel = WARNING")
@@ -52,9 +52,9 @@ class VmEntityTest {
 
     private final TestProbe<VmAction> actions = KIT.createTestProbe();
     private final TestProbe<ClusterSharding.ShardCommand> shard = KIT.createTestProbe();
-    private final VmName name = new VmName("vm-" + ENTITY_COUNTER.incrementAndGet());
-    private final RunRight runRight = new RunRight(name, E1, ALPHA, I1);
-    private final VmSpec spec = VmSpec.of(name, 256).withPriority(0);
+    private final VmName vmName = new VmName("vm-" + ENTITY_COUNTER.incrementAndGet());
+    private final ReplicaId replicaId = new ReplicaId(vmName, EPOCH_1, ALPHA, INCARNATION_1);
+    private final VmSpec spec = VmSpec.of(vmName, 256).withPriority(0);
     private final FakeEnvironment environment = new FakeEnvironment(actions.ref());
     private EventSourcedBehaviorTestKit<VmEntity.Message, VmEvent, VmState> vmEntity;
 
@@ -63,7 +63,7 @@ class VmEntityTest {
                 List.of(
                         new ClusterView.ServerView(
                                 ALPHA,
-                                I1,
+                                INCARNATION_1,
                                 true,
                                 true,
                                 false,
@@ -100,12 +100,12 @@ class VmEntityTest {
         }
 
         @Override
-        public Duration longestLeaseWait() {
+        public Duration longestLeaseExpiryWait() {
             return Duration.ofMillis(100);
         }
 
         @Override
-        public void setCoordinator(VmName vm, boolean isLocal) {}
+        public void setCoordinatedLocally(VmName vm, boolean isLocal) {}
 
         @Override
         public void dispatch(VmName vm, VmAction action) {
@@ -118,7 +118,7 @@ class VmEntityTest {
         vmEntity =
                 EventSourcedBehaviorTestKit.create(
                         KIT.system(),
-                        VmEntity.create(name, environment, shard.ref()),
+                        VmEntity.create(vmName, environment, shard.ref()),
                         EventSourcedBehaviorTestKit.disabledSerializationSettings());
     }
 
@@ -145,34 +145,34 @@ class VmEntityTest {
 
         environment.clusterView = viewWithFreeMemory(4096);
 
-        actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
+        actions.expectMessage(new VmAction.Reserve(ALPHA, EPOCH_1, 256));
     }
 
     @Test
-    void persistsRunRightBeforeSendingStart() {
-        var created =
+    void persistsStartGrantedBeforeStartingReplica() {
+        var createResult =
                 vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                         new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
-        assertThat(created.events())
+        assertThat(createResult.events())
                 .hasSize(2)
                 .first()
                 .isInstanceOfSatisfying(
                         VmEvent.VmCreated.class,
                         event -> assertThat(event.desired()).isEqualTo(DesiredState.RUNNING));
-        actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
+        actions.expectMessage(new VmAction.Reserve(ALPHA, EPOCH_1, 256));
 
-        var granted =
-                vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, I1, E1)));
+        var grantResult =
+                vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1)));
 
-        assertThat(granted.event())
+        assertThat(grantResult.event())
                 .isInstanceOfSatisfying(
-                        VmEvent.RunRightGranted.class,
-                        event -> assertThat(event.runRight()).isEqualTo(runRight));
-        assertThat(granted.state()).isInstanceOf(VmState.Starting.class);
+                        VmEvent.StartGranted.class,
+                        event -> assertThat(event.replicaId()).isEqualTo(replicaId));
+        assertThat(grantResult.state()).isInstanceOf(VmState.Starting.class);
         actions.fishForMessage(
                 Duration.ofSeconds(30),
                 action ->
-                        action.equals(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE))
+                        action.equals(new VmAction.StartReplica(replicaId, spec, DiskHistory.NONE))
                                 ? FishingOutcomes.complete()
                                 : FishingOutcomes.continueAndIgnore());
     }
@@ -181,14 +181,14 @@ class VmEntityTest {
     void failoverReportIncludesDecisionTime() {
         vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
-        deliver(new VmInput.Reserved(ALPHA, I1, E1));
-        deliver(new VmInput.ReplicaStarted(runRight, "pid 1", List.of()));
-        deliver(new VmInput.ReplicaGone(runRight, VmInput.Cause.DIED, "signal 9"));
+        deliver(new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1));
+        deliver(new VmInput.ReplicaStarted(replicaId, "pid 1", List.of()));
+        deliver(new VmInput.ReplicaGone(replicaId, VmInput.Cause.DIED, "signal 9"));
 
-        var nextRunRight = new RunRight(name, E1.next(), ALPHA, I1);
-        var state = deliver(new VmInput.ReplicaStarted(nextRunRight, "pid 2", List.of()));
+        var nextReplicaId = new ReplicaId(vmName, EPOCH_1.next(), ALPHA, INCARNATION_1);
+        var state = deliver(new VmInput.ReplicaStarted(nextReplicaId, "pid 2", List.of()));
 
-        assertThat(((VmState.Running) state).vm().reports().getLast().steps())
+        assertThat(((VmState.Running) state).vm().failoverReports().getLast().steps())
                 .filteredOn(step ->
                         step.description().equals("committed the decision and notified alpha"))
                 .singleElement()
@@ -204,8 +204,8 @@ class VmEntityTest {
     void resendsPendingActionsAfterRecovery() {
         vmEntity.<Reply<VmState>>runCommand((ActorRef<Reply<VmState>> replyTo) ->
                 new VmEntity.Request(new VmInput.Create(spec, true), replyTo));
-        actions.expectMessage(new VmAction.Reserve(ALPHA, E1, 256));
-        vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, I1, E1)));
+        actions.expectMessage(new VmAction.Reserve(ALPHA, EPOCH_1, 256));
+        vmEntity.runCommand(new VmEntity.DeliverInput(new VmInput.Reserved(ALPHA, INCARNATION_1, EPOCH_1)));
 
         vmEntity.restart();
 
@@ -213,7 +213,7 @@ class VmEntityTest {
         while (startCount < 2) { // The command is sent once before the restart and once after it.
             if (actions.receiveMessage() instanceof VmAction.StartReplica start) {
                 assertThat(start)
-                        .isEqualTo(new VmAction.StartReplica(runRight, spec, DiskHistory.NONE));
+                        .isEqualTo(new VmAction.StartReplica(replicaId, spec, DiskHistory.NONE));
                 startCount++;
             }
         }

@@ -37,12 +37,12 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
 
     public String run() throws IOException {
         var virsh = Virsh.local();
-        virsh.checkVersion(false);
-        if (!virsh.domains().contains(request.domain())) {
+        virsh.requireSupportedVersion(false);
+        if (!virsh.domainNames().contains(request.domain())) {
             throw LibvirtJobContext.refusal(
                     "libvirt on %s has no VM named '%s'. Run this on the server that has it; virsh list --all shows the names."
                             .formatted(
-                                    context.server(), FieldReader.toDisplayText(request.domain())));
+                                    context.localServer(), FieldReader.toDisplayText(request.domain())));
         }
         var definition = virsh.definition(request.domain());
         try (var domain = LockedDomain.lock(definition.uuid())) {
@@ -57,7 +57,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             warnAboutLocalDisks(spec);
             warnAboutHooksAndHugePages(virsh, definition);
             if (retainedDisks.isEmpty()) {
-                transfer.requireSpace(spec.disks(), context.staging().settings().disksDir());
+                transfer.requireFreeSpace(spec.disks(), context.staging().settings().disksDir());
                 requireLoadableTpm(spec);
             } else if (spec.mirroredDiskIndexes().size()
                     != retainedDisks.get().originals().size()) {
@@ -103,7 +103,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         var spec = definition.toSpec(name, virsh::networkXml);
         requireShutOffWithoutSnapshots(virsh);
         if (spec.hardware().hasTpm()) {
-            virsh.checkVersion(true);
+            virsh.requireSupportedVersion(true);
         }
         if (request.mirror() && spec.runsOnXen()) {
             throw LibvirtJobContext.refusal(
@@ -116,7 +116,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         for (var disk : spec.disks()) {
             if (disk.isTpm()) {
                 TrialTpm.requireLoadable(
-                        context.staging().settings(), spec, DiskTransfer.file(disk));
+                        context.staging().settings(), spec, DiskTransfer.pathOf(disk));
             }
         }
     }
@@ -139,33 +139,33 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
      */
     private void warnAboutLocalDisks(VmSpec spec) throws IOException {
         for (int index : DiskFiles.writableSharedIndexes(spec)) {
-            var file = DiskTransfer.file(spec.disks().get(index));
-            var type = Files.getFileStore(file).type();
-            if (Set.of("ext4", "xfs", "btrfs", "zfs").contains(type)) {
+            var file = DiskTransfer.pathOf(spec.disks().get(index));
+            var fileSystemType = Files.getFileStore(file).type();
+            if (Set.of("ext4", "xfs", "btrfs", "zfs").contains(fileSystemType)) {
                 context.warn(
                         "%s is on a local file system (%s). Unless the other servers mount this very file, a failover would boot other data; use --mirror then."
-                                .formatted(file, type));
+                                .formatted(file, fileSystemType));
             }
         }
     }
 
     private void requireShutOffWithoutSnapshots(Virsh virsh) {
-        refuseIfListed(
+        refuseIfDomainIn(
                 virsh.statusXml(request.domain()).isEmpty() ? List.of() : List.of(request.domain()),
                 "The VM is running. Shut it down first: virsh shutdown ");
-        refuseIfListed(
-                virsh.domains("--with-managed-save"),
+        refuseIfDomainIn(
+                virsh.domainNames("--with-managed-save"),
                 "The VM has saved memory. Start it and shut it down, or discard that state: virsh managedsave-remove ");
         if (virsh.driver() == AdoptedDomain.Driver.QEMU) {
-            refuseIfListed(
-                    virsh.domains("--with-snapshot"),
+            refuseIfDomainIn(
+                    virsh.domainNames("--with-snapshot"),
                     "The VM has libvirt snapshots. Delete them with virsh snapshot-delete; to list them: virsh snapshot-list ");
         }
     }
 
-    private void refuseIfListed(List<String> domains, String message) {
+    private void refuseIfDomainIn(List<String> domains, String messagePrefix) {
         if (domains.contains(request.domain())) {
-            throw LibvirtJobContext.refusal(message + Tool.shellQuote(request.domain()) + ".");
+            throw LibvirtJobContext.refusal(messagePrefix + Tool.shellQuote(request.domain()) + ".");
         }
     }
 
@@ -175,7 +175,7 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             DiskTransfer transfer,
             Optional<RetainedDisks> retainedDisks)
             throws IOException {
-        var directory = context.staging().reserveDirectory();
+        var stagingDirectory = context.staging().reserveDirectory();
         boolean vmMayExist = false;
         try {
             domain.claim(spec, false);
@@ -185,18 +185,18 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             requireShutOffWithoutSnapshots(Virsh.local());
             var createRequest =
                     retainedDisks.isPresent()
-                            ? retainedDisks.get().createRequest(spec)
-                            : new VmInput.Create(transfer.copyToStaging(spec, directory), false);
+                            ? retainedDisks.get().vmCreationRequest(spec)
+                            : new VmInput.Create(transfer.copyToStaging(spec, stagingDirectory), false);
             context.progress().disableCancellation();
             vmMayExist = true;
             var _ = context.requestSender().apply(spec.name(), createRequest);
             context.awaitAdoptionState(spec.adopted().orElseThrow().uuid(), true);
         } finally {
-            context.staging().releaseDirectory(directory);
+            context.staging().releaseDirectory(stagingDirectory);
             // After the create request is sent, the VM may exist despite a failure here, so cleanup
             // is left to the periodic tasks.
             if (!vmMayExist) {
-                Directories.delete(directory);
+                Directories.delete(stagingDirectory);
                 domain.abandon();
             }
         }

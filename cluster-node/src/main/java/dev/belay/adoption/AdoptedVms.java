@@ -27,13 +27,13 @@ public final class AdoptedVms {
     }
 
     static TrialStart.TpmLauncher trialTpmLauncher(ImportStagingArea staging) {
-        return (spec, socket) -> TrialTpm.listen(staging.settings(), spec, socket);
+        return (spec, socket) -> TrialTpm.startListening(staging.settings(), spec, socket);
     }
 
     static Map<String, VmSpec> specsByUuid(ClusterReader reader) {
         var specs = new HashMap<String, VmSpec>();
-        for (var vm : reader.vms()) {
-            vm.spec().adopted().ifPresent(domain -> specs.put(domain.uuid(), vm.spec()));
+        for (var state : reader.vms()) {
+            state.spec().adopted().ifPresent(domain -> specs.put(domain.uuid(), state.spec()));
         }
         return specs;
     }

@@ -31,9 +31,9 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
         }
         var removedDefinition = domain.removedDefinition();
         // Belay 0.3.0 did not record the VM's former names.
-        var names = domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
+        var formerNames = domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
         var candidates = new ArrayList<RetainedDisks>();
-        for (var name : names) {
+        for (var name : formerNames) {
             context.orphanedDiskLookup().apply(name).orphanedDisks().stream()
                     .filter(orphanedDisks -> !orphanedDisks.detached())
                     .forEach(orphanedDisks ->
@@ -45,7 +45,7 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
         }
         if (choice.isPresent()) {
             var selectedDisks = select(candidates, choice.get());
-            selectedDisks.requireAllIn(spec);
+            selectedDisks.requireAllOriginalsIn(spec);
             return Optional.of(selectedDisks);
         }
         if (removedDefinition.isPresent()

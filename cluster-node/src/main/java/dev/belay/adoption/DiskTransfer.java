@@ -34,19 +34,19 @@ record DiskTransfer(LibvirtJobContext context) {
      * Decides which disks will be mirrored, and fills in their sizes. A disk keeps its libvirt path
      * until it is copied.
      */
-    VmSpec planDisks(VmSpec spec, boolean mirror, Optional<RetainedDisks> retainedDisks) {
+    VmSpec planDisks(VmSpec spec, boolean shouldMirror, Optional<RetainedDisks> retainedDisks) {
         var disks =
                 spec.disks().stream()
                         .map(disk ->
                                 retainedDisks
                                         .flatMap(retained -> retained.replacementFor(disk))
-                                        .orElseGet(() -> planDisk(disk, mirror)))
+                                        .orElseGet(() -> planDisk(disk, shouldMirror)))
                         .toList();
-        long flashBytes =
-                spec.flashDiskIndex()
-                        .map(index -> qemuImg().size(planDisk(spec.disks().get(index), false)))
+        long uefiFlashBytes =
+                spec.uefiVariablesDiskIndex()
+                        .map(index -> qemuImg().sizeBytes(planDisk(spec.disks().get(index), false)))
                         .orElse(0L);
-        return withFlashBytes(spec, flashBytes)
+        return withUefiFlashBytes(spec, uefiFlashBytes)
                 .withDisks(disks)
                 .atLevel(
                         disks.stream().allMatch(DiskTransfer::isMirrored)
@@ -54,7 +54,7 @@ record DiskTransfer(LibvirtJobContext context) {
                                 : ProtectionLevel.RESTART);
     }
 
-    static VmSpec withFlashBytes(VmSpec spec, long bytes) {
+    static VmSpec withUefiFlashBytes(VmSpec spec, long bytes) {
         return spec.withAdopted(
                 spec.adopted()
                         .map(domain ->
@@ -66,26 +66,26 @@ record DiskTransfer(LibvirtJobContext context) {
                                         bytes)));
     }
 
-    DiskSpec planDisk(DiskSpec disk, boolean mirror) {
-        var file = file(disk);
+    DiskSpec planDisk(DiskSpec disk, boolean shouldMirror) {
+        var file = pathOf(disk);
         if (!Files.exists(file)) {
             throw LibvirtJobContext.refusal(
                     file
                             + " does not exist. "
-                            + (disk.isInternal()
+                            + (disk.isFirmwareStorage()
                                     ? "Start the VM once in libvirt, which creates it, and shut it down."
                                     : "Mount its storage, or remove the disk."));
         }
-        if (disk.isInternal()) {
+        if (disk.isFirmwareStorage()) {
             return disk;
         }
-        if (mirror && !disk.readOnly()) {
+        if (shouldMirror && !disk.readOnly()) {
             return new DiskSpec(
                     disk.name(),
                     DiskKind.MIRRORED,
                     disk.path(),
                     disk.format(),
-                    Math.toIntExact(Math.ceilDiv(qemuImg().size(disk), QemuImg.MIB)),
+                    Math.toIntExact(Math.ceilDiv(qemuImg().sizeBytes(disk), QemuImg.MIB)),
                     false,
                     disk.bus());
         }
@@ -108,11 +108,11 @@ record DiskTransfer(LibvirtJobContext context) {
                         .toList());
     }
 
-    void requireSpace(List<DiskSpec> disks, Path directory) throws IOException {
+    void requireFreeSpace(List<DiskSpec> disks, Path directory) throws IOException {
         long neededBytes =
                 disks.stream()
-                        .filter(disk -> isMirrored(disk) && !disk.isInternal())
-                        .mapToLong(disk -> qemuImg().dataBytes(disk, file(disk).toString()))
+                        .filter(disk -> isMirrored(disk) && !disk.isFirmwareStorage())
+                        .mapToLong(disk -> qemuImg().dataBytes(disk, pathOf(disk).toString()))
                         .sum();
         if (neededBytes > 0
                 && neededBytes + RESERVED_BYTES > Files.getFileStore(directory).getUsableSpace()) {
@@ -133,7 +133,7 @@ record DiskTransfer(LibvirtJobContext context) {
                 () -> {
                     // Check again, because other jobs may have used the space while this job was
                     // queued.
-                    requireSpace(disks, context.staging().settings().disksDir());
+                    requireFreeSpace(disks, context.staging().settings().disksDir());
                     for (int index : spec.mirroredDiskIndexes()) {
                         disks.set(index, copyToStaging(spec, index, directory));
                     }
@@ -146,15 +146,15 @@ record DiskTransfer(LibvirtJobContext context) {
         var copy = directory.resolve(ImportedDisks.fileName(spec.name(), disk));
         if (disk.isTpm()) {
             DurableFile.writeSecret(
-                    copy, TpmSlots.encodeDiskContent(Files.readAllBytes(file(disk))));
+                    copy, TpmSlots.encodeDiskContent(Files.readAllBytes(pathOf(disk))));
         } else {
-            copy(spec, index, copy, "raw");
+            copyDisk(spec, index, copy, "raw");
         }
         return disk.withPath(copy.toString()).withFormat("raw");
     }
 
     /** Copies the disk with the given index to a new file that only root can read. */
-    void copy(VmSpec spec, int index, Path to, String format) throws IOException {
+    void copyDisk(VmSpec spec, int index, Path to, String format) throws IOException {
         var disk = spec.disks().get(index);
         long total = totalBytes(spec.disks());
         long bytesBefore = totalBytes(spec.disks().subList(0, index));
@@ -165,15 +165,15 @@ record DiskTransfer(LibvirtJobContext context) {
                         .withLowPriority()
                         .withDirectWrites(DiskFiles.supportsDirectIo(to))
                         .withoutSmallHoles()
-                        .with("-f", disk.format(), "-O", format)
-                        .with(file(disk).toString(), to.toString())
+                        .withArgs("-f", disk.format(), "-O", format)
+                        .withArgs(pathOf(disk).toString(), to.toString())
                         .toTool()
-                        .run(status -> {
+                        .run(toolProgress -> {
                             context.progress()
-                                    .reportBytes(bytesBefore + status.processedBytes(size), total);
+                                    .reportBytes(bytesBefore + toolProgress.processedBytes(size), total);
                             // The copy can exceed the estimated size, because small holes are
                             // written as zeros.
-                            if (!disk.isInternal()
+                            if (!disk.isFirmwareStorage()
                                     && to.toFile().getUsableSpace() < RESERVED_BYTES) {
                                 throw LibvirtJobContext.refusal(
                                         "The file system of %s is almost full. Free up space."
@@ -182,7 +182,7 @@ record DiskTransfer(LibvirtJobContext context) {
                         });
         if (!result.isSuccess()) {
             throw LibvirtJobContext.refusal(
-                    "Cannot copy %s to %s: %s.".formatted(file(disk), to, result.errorMessage()));
+                    "Cannot copy %s to %s: %s.".formatted(pathOf(disk), to, result.errorMessage()));
         }
         DurableFile.force(to);
     }
@@ -199,7 +199,7 @@ record DiskTransfer(LibvirtJobContext context) {
         try (var _ =
                 context.staging()
                         .bulkQueue()
-                        .enter(
+                        .acquire(
                                 BulkQueue.Urgency.BACKGROUND,
                                 spec.priority(),
                                 "disk copies",
@@ -212,7 +212,7 @@ record DiskTransfer(LibvirtJobContext context) {
         return disks.stream().mapToLong(DiskSpec::sizeMiB).sum() * QemuImg.MIB;
     }
 
-    static Path file(DiskSpec disk) {
+    static Path pathOf(DiskSpec disk) {
         return Path.of(disk.path().orElseThrow());
     }
 
@@ -221,7 +221,7 @@ record DiskTransfer(LibvirtJobContext context) {
     }
 
     static boolean mirrorsGuestDisks(VmSpec spec) {
-        return spec.disks().stream().anyMatch(disk -> isMirrored(disk) && !disk.isInternal());
+        return spec.disks().stream().anyMatch(disk -> isMirrored(disk) && !disk.isFirmwareStorage());
     }
 
     private QemuImg qemuImg() {

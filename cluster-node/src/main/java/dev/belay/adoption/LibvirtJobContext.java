@@ -47,7 +47,7 @@ public record LibvirtJobContext(
 
     public void run(Task task) throws IOException {
         try {
-            var result = Map.of("server", server().value(), "message", task.run(this));
+            var result = Map.of("server", localServer().value(), "message", task.run(this));
             progress.send(ProgressLine.succeeded(result));
         } catch (ProblemException e) {
             throw new IOException(e.problem().detail() + " " + e.problem().hint(), e);
@@ -66,7 +66,7 @@ public record LibvirtJobContext(
         return new HypervisorException(reason, false);
     }
 
-    ServerName server() {
+    ServerName localServer() {
         return staging.server();
     }
 
@@ -83,11 +83,11 @@ public record LibvirtJobContext(
      * them must also be able to run it.
      */
     void requireEligibleServers(VmSpec spec) {
-        var servers = api.servers();
+        var serverQueries = api.servers();
         var reports =
                 Await.result(
-                        servers.<EligibilityReport>askEach(
-                                servers.reachableServers(),
+                        serverQueries.<EligibilityReport>askEach(
+                                serverQueries.reachableServers(),
                                 replyTo -> new ServerQueryHandler.CheckEligibility(spec, replyTo),
                                 SERVER_TIMEOUT));
         var problemsByServer = new LinkedHashMap<ServerName, String>();
@@ -106,7 +106,7 @@ public record LibvirtJobContext(
             }
         }
         var reasons = String.join(" ", problemsByServer.values());
-        if (problemsByServer.containsKey(server())
+        if (problemsByServer.containsKey(localServer())
                 || reasons.contains(DomainCheck.RUNNING_OUTSIDE_BELAY)) {
             throw refusal(reasons);
         }

@@ -19,27 +19,27 @@ import java.util.Optional;
  */
 public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
     public String run() throws IOException {
-        var adopted = currentSpec.adopted().orElseThrow();
-        try (var domain = LockedDomain.lock(adopted.uuid())) {
+        var adoptedDomain = currentSpec.adopted().orElseThrow();
+        try (var lockedDomain = LockedDomain.lock(adoptedDomain.uuid())) {
             var virsh = Virsh.local();
-            var definition = virsh.definition(adopted.uuid());
-            if (DomainClaim.read(adopted.uuid())
-                            .flatMap(claim -> claim.externalEditWarning(context.server().value()))
+            var definition = virsh.definition(adoptedDomain.uuid());
+            if (DomainClaim.read(adoptedDomain.uuid())
+                            .flatMap(claim -> claim.externalEditWarning(context.localServer().value()))
                             .isEmpty()
-                    && definition.name().equals(adopted.domain())) {
+                    && definition.name().equals(adoptedDomain.domain())) {
                 throw LibvirtJobContext.refusal(
                         "The definition was not edited on %s. Run this on the server where you edited it."
-                                .formatted(context.server()));
+                                .formatted(context.localServer()));
             }
-            if (!definition.name().equals(adopted.domain())) {
+            if (!definition.name().equals(adoptedDomain.domain())) {
                 throw LibvirtJobContext.refusal(
                         "An adopted VM cannot be renamed. Restore its name with virsh domrename.");
             }
             var newSpec =
                     merge(
-                            DiskTransfer.withFlashBytes(
+                            DiskTransfer.withUefiFlashBytes(
                                     definition.toSpec(currentSpec.name(), virsh::networkXml),
-                                    adopted.flashBytes()));
+                                    adoptedDomain.flashBytes()));
             context.conflictCheck().accept(newSpec);
             context.requireEligibleServers(DiskTransfer.withoutMirroredDiskPaths(newSpec));
             if (LibvirtGuest.mayHaveDomain(
@@ -47,7 +47,7 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                 throw LibvirtJobContext.refusal(
                         "The VM was started meanwhile. Stop it, and try again.");
             }
-            TrialStart.run(domain, newSpec, AdoptedVms.trialTpmLauncher(context.staging()));
+            TrialStart.run(lockedDomain, newSpec, AdoptedVms.trialTpmLauncher(context.staging()));
             context.progress().disableCancellation();
             var _ =
                     context.requestSender()
@@ -57,10 +57,10 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
             if (newSpec.adopted().equals(currentSpec.adopted())) {
                 // The edit changed only the XML formatting, so DomainReconciler sees no change.
                 // Rewrite the local definition here.
-                domain.redefine(newSpec);
+                lockedDomain.redefine(newSpec);
             }
             return "%s now has the definition from %s on all servers."
-                    .formatted(currentSpec.name(), context.server());
+                    .formatted(currentSpec.name(), context.localServer());
         }
     }
 
@@ -113,10 +113,10 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                     false,
                     editedDisk.bus());
         }
-        if (editedDisk.isInternal() || (DiskTransfer.mirrorsGuestDisks(currentSpec) && index < 0)) {
+        if (editedDisk.isFirmwareStorage() || (DiskTransfer.mirrorsGuestDisks(currentSpec) && index < 0)) {
             throw LibvirtJobContext.refusal(
                     "Belay has no copy of %s. To add it, release the VM on this server and adopt it again."
-                            .formatted(DiskTransfer.file(editedDisk)));
+                            .formatted(DiskTransfer.pathOf(editedDisk)));
         }
         return new DiskTransfer(context).planDisk(editedDisk, false);
     }

@@ -41,17 +41,17 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
         var newFiles = new LinkedHashMap<String, Path>();
         try (var domain = LockedDomain.lock(uuid)) {
             var latestSpec = specWithLatestDisks();
-            Virsh.local().checkVersion(false);
+            Virsh.local().requireSupportedVersion(false);
             domain.define(vm.spec());
             var definition = Virsh.local().definition(uuid);
-            requireSameDisks(definition);
+            requireDisksNotEdited(definition);
             String xml;
-            Path savedDefinition;
+            Path definitionFile;
             try {
                 new DiskTransfer(context)
                         .runQueued(latestSpec, () -> copyToLibvirt(latestSpec, newFiles));
-                xml = definition.withFiles(newFiles);
-                savedDefinition = domain.saveDefinition("released", xml);
+                xml = definition.xmlWithReplacedPaths(newFiles);
+                definitionFile = domain.saveDefinition("released", xml);
                 requireVmUnchanged();
             } catch (IOException | RuntimeException e) {
                 newFiles.values().forEach(file -> file.toFile().delete());
@@ -70,12 +70,12 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
             } catch (IOException | RuntimeException e) {
                 throw new IOException(
                         "%s If belay vm list still shows the VM, release it again. Otherwise finish with: virsh define %s"
-                                .formatted(e.getMessage(), savedDefinition),
+                                .formatted(e.getMessage(), definitionFile),
                         e);
             }
         }
         return "%s is back in libvirt on %s, and is no longer protected."
-                        .formatted(name, context.server())
+                        .formatted(name, context.localServer())
                 + (newFiles.isEmpty()
                         ? ""
                         : " Its newest data is in %s. Once it works, delete its original files and Belay's copies (belay vm disks). Its snapshots and backups remain, but only belay vm restore can use them."
@@ -90,10 +90,10 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
      * original paths are replaced with the new files, so the VM would otherwise boot from outdated
      * data.
      */
-    private void requireSameDisks(DomainDefinition definition) {
-        var originals = DomainDefinition.of(vm.spec()).disks();
+    private void requireDisksNotEdited(DomainDefinition definition) {
+        var originalDisks = DomainDefinition.of(vm.spec()).disks();
         for (int index : vm.spec().mirroredDiskIndexes()) {
-            var original = originals.get(index);
+            var original = originalDisks.get(index);
             if (definition.disks().stream()
                     .noneMatch(disk ->
                             disk.path().equals(original.path())
@@ -101,9 +101,9 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                 throw LibvirtJobContext.refusal(
                         "The definition on %s no longer has the %s disk %s. Undo that edit first."
                                 .formatted(
-                                        context.server(),
+                                        context.localServer(),
                                         original.format(),
-                                        DiskTransfer.file(original)));
+                                        DiskTransfer.pathOf(original)));
             }
         }
     }
@@ -116,26 +116,26 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
         var spec = vm.spec();
         if (!spec.isMirrored() || vm.upToDateServers().isEmpty()) {
             for (var disk : spec.disks()) {
-                if (!Files.exists(DiskTransfer.file(disk))) {
+                if (!Files.exists(DiskTransfer.pathOf(disk))) {
                     throw LibvirtJobContext.refusal(
                             "%s is not on %s. Run this on the server that has it."
-                                    .formatted(DiskTransfer.file(disk), context.server()));
+                                    .formatted(DiskTransfer.pathOf(disk), context.localServer()));
                 }
             }
             return spec;
         }
-        if (!vm.upToDateServers().contains(context.server())) {
+        if (!vm.upToDateServers().contains(context.localServer())) {
             throw LibvirtJobContext.refusal(
                     "%s has no up-to-date copy of the disks. Run this on %s."
                             .formatted(
-                                    context.server(),
+                                    context.localServer(),
                                     vm.upToDateServers().stream()
                                             .map(ServerName::value)
                                             .collect(joining(" or "))));
         }
         var files =
                 new DiskCopyFiles(context.staging().settings())
-                        .offlineFiles(spec, vm.diskHistory().withoutOrphanedDisks());
+                        .prepareOfflineFiles(spec, vm.diskHistory().withoutOrphanedDisks());
         return spec.withDisks(
                 spec.disks().stream()
                         .map(disk ->
@@ -153,15 +153,15 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
      */
     private void copyToLibvirt(VmSpec latestSpec, Map<String, Path> newFiles) throws IOException {
         var transfer = new DiskTransfer(context);
-        var originals = DomainDefinition.of(latestSpec).disks();
+        var originalDisks = DomainDefinition.of(latestSpec).disks();
         var timestamp = TIMESTAMP_FORMAT.format(Instant.now());
         for (int index : latestSpec.mirroredDiskIndexes()) {
             var disk = latestSpec.disks().get(index);
-            var original = DiskTransfer.file(originals.get(index));
-            var format = originals.get(index).format();
-            var originalDirectory = original.resolveSibling("");
+            var originalFile = DiskTransfer.pathOf(originalDisks.get(index));
+            var format = originalDisks.get(index).format();
+            var originalDirectory = originalFile.resolveSibling("");
             var directory =
-                    Files.isDirectory(originalDirectory) && !original.startsWith("/dev")
+                    Files.isDirectory(originalDirectory) && !originalFile.startsWith("/dev")
                             ? originalDirectory
                             : Files.createDirectories(LIBVIRT_IMAGES_DIR);
             var copy =
@@ -172,13 +172,13 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
                 throw LibvirtJobContext.refusal(copy + " already exists. Try again.");
             }
             requireVmUnchanged();
-            transfer.requireSpace(List.of(disk), directory);
-            newFiles.put(original.toString(), copy);
-            transfer.copy(latestSpec, index, copy, format);
+            transfer.requireFreeSpace(List.of(disk), directory);
+            newFiles.put(originalFile.toString(), copy);
+            transfer.copyDisk(latestSpec, index, copy, format);
             if (disk.isTpm()) {
-                restoreTpm(copy, original, timestamp);
+                restoreTpm(copy, originalFile, timestamp);
                 Files.delete(copy);
-                newFiles.remove(original.toString());
+                newFiles.remove(originalFile.toString());
             }
         }
     }
@@ -202,7 +202,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
 
     private void requireVmUnchanged() {
         var lookup = Await.result(context.api().entities().lookUp(vm.spec().name()));
-        if (!(lookup.current()
+        if (!(lookup.upToDate()
                 && lookup.state() instanceof VmState.Stopped stopped
                 && stopped.vm().epoch().equals(vm.epoch())
                 && stopped.spec().equals(vm.spec()))) {

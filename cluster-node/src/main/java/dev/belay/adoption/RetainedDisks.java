@@ -24,12 +24,12 @@ import java.util.Optional;
 record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> originals) {
     static RetainedDisks of(
             VmName vm, OrphanedDisks orphanedDisks, DomainDefinition formerDefinition) {
-        boolean wasMirrored = orphanedDisks.disks().stream().anyMatch(disk -> !disk.isInternal());
+        boolean wasMirrored = orphanedDisks.disks().stream().anyMatch(disk -> !disk.isFirmwareStorage());
         return new RetainedDisks(
                 vm,
                 orphanedDisks,
                 formerDefinition.disks().stream()
-                        .filter(disk -> disk.isInternal() || (wasMirrored && !disk.readOnly()))
+                        .filter(disk -> disk.isFirmwareStorage() || (wasMirrored && !disk.readOnly()))
                         .toList());
     }
 
@@ -45,7 +45,7 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
     }
 
     /** Fails unless every retained disk corresponds to a disk in the specification. */
-    void requireAllIn(VmSpec spec) {
+    void requireAllOriginalsIn(VmSpec spec) {
         if (originals.size() != orphanedDisks.disks().size()
                 || spec.disks().stream().filter(disk -> indexOfOriginal(disk) >= 0).count()
                         != originals.size()) {
@@ -69,7 +69,7 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
                         .formatted(description()));
     }
 
-    VmInput.Request createRequest(VmSpec spec) {
+    VmInput.Request vmCreationRequest(VmSpec spec) {
         return new VmInput.CreateWithDisks(
                 spec,
                 false,

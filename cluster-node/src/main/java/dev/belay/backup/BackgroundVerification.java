@@ -1,6 +1,6 @@
 package dev.belay.backup;
 
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.os.Tool;
@@ -23,42 +23,42 @@ public final class BackgroundVerification implements AutoCloseable {
     private static final long POLL_MILLIS = 100;
 
     private final FutureTask<Optional<String>> result;
-    private volatile ByteCount verifiedBytes = new ByteCount(0, 0);
-    private volatile TimeMark lastProgress = TimeMark.now();
+    private volatile ByteProgress latestProgress = new ByteProgress(0, 0);
+    private volatile TimeMark lastProgressAt = TimeMark.now();
 
     /**
      * Starts the verification.
      *
      * @param verification takes a progress listener and returns a description of the damage, if any
      */
-    public BackgroundVerification(Function<Consumer<ByteCount>, Optional<String>> verification) {
+    public BackgroundVerification(Function<Consumer<ByteProgress>, Optional<String>> verification) {
         result = new FutureTask<>(() -> verification.apply(this::onProgress));
         Threads.daemon("backup-check").start(result);
     }
 
-    private void onProgress(ByteCount bytes) {
+    private void onProgress(ByteProgress progress) {
         if (Thread.currentThread().isInterrupted()) {
             throw new CancellationException();
         }
-        verifiedBytes = bytes;
-        lastProgress = TimeMark.now();
+        latestProgress = progress;
+        lastProgressAt = TimeMark.now();
     }
 
     /**
      * Waits for the verification and returns a description of the damage, if any.
      *
-     * @param progress called several times per second; may throw an exception to abort the wait
+     * @param progressListener called several times per second; may throw an exception to abort the wait
      */
-    public Optional<String> await(Consumer<ByteCount> progress) throws IOException {
+    public Optional<String> await(Consumer<ByteProgress> progressListener) throws IOException {
         while (true) {
             try {
                 return result.get(POLL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException _) {
-                if (lastProgress.isOlderThan(Tool.STALL_TIMEOUT)) {
+                if (lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
                     throw new HypervisorException(
                             "The backup storage has stopped responding. Check its mount.", true);
                 }
-                progress.accept(verifiedBytes);
+                progressListener.accept(latestProgress);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IOException(e);

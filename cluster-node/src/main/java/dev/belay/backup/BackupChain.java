@@ -38,9 +38,9 @@ public final class BackupChain {
      */
     static List<BackupDirectory> ancestors(BackupDirectory backup) {
         return Stream.iterate(
-                        backup.parent(),
+                        backup.parentBackup(),
                         Optional::isPresent,
-                        link -> link.flatMap(BackupDirectory::parent))
+                        ancestor -> ancestor.flatMap(BackupDirectory::parentBackup))
                 .limit(MAX_LENGTH)
                 .flatMap(Optional::stream)
                 .toList();
@@ -52,18 +52,18 @@ public final class BackupChain {
      *
      * @throws IOException if the parent of one of this VM's backups cannot be determined
      */
-    static Map<String, Set<String>> childrenByParent(Path target, String vm) throws IOException {
-        var children = new HashMap<String, Set<String>>();
-        for (var backup : BackupDirectory.listIn(target)) {
+    static Map<String, Set<String>> childrenByParent(Path backupsDirectory, String vm) throws IOException {
+        var childrenByParent = new HashMap<String, Set<String>>();
+        for (var backup : BackupDirectory.listIn(backupsDirectory)) {
             var manifest = backup.manifest();
             var parents =
                     manifest.isEmpty() && backup.vmName().equals(vm)
                             ? backup.backingDirectories()
                             : manifest.flatMap(BackupManifest::parent).stream().toList();
             parents.forEach(parent ->
-                    children.computeIfAbsent(parent, _ -> new HashSet<>()).add(backup.name()));
+                    childrenByParent.computeIfAbsent(parent, _ -> new HashSet<>()).add(backup.name()));
         }
-        return children;
+        return childrenByParent;
     }
 
     public static boolean isMarkedRemoved(BackupDirectory backup) {
@@ -72,13 +72,13 @@ public final class BackupChain {
 
     /** Marks a backup as removed. Its files are deleted once no other backup depends on it. */
     public static void remove(BackupDirectory backup, RemovalGuard guard) throws IOException {
-        var children = childrenByParent(backup.path().resolveSibling(""), backup.vmName());
+        var childrenByParent = childrenByParent(backup.path().resolveSibling(""), backup.vmName());
         guard.remove(
                 backup.path().toString(),
                 directoriesInUse -> {
                     requireUnused(backup, directoriesInUse);
                     DurableFile.write(backup.path().resolve(REMOVED_MARKER), "");
-                    deleteIfMarkedAndUnused(backup, children, directoriesInUse);
+                    deleteIfMarkedAndUnused(backup, childrenByParent, directoriesInUse);
                 });
     }
 
@@ -97,12 +97,12 @@ public final class BackupChain {
     }
 
     private static void deleteIfMarkedAndUnused(
-            BackupDirectory backup, Map<String, Set<String>> children, Set<String> directoriesInUse)
+            BackupDirectory backup, Map<String, Set<String>> childrenByParent, Set<String> directoriesInUse)
             throws IOException {
         if (isMarkedRemoved(backup)
-                && children.getOrDefault(backup.name(), Set.of()).isEmpty()
+                && childrenByParent.getOrDefault(backup.name(), Set.of()).isEmpty()
                 && !isAmong(backup, directoriesInUse)) {
-            delete(backup, children, directoriesInUse);
+            delete(backup, childrenByParent, directoriesInUse);
         }
     }
 
@@ -111,13 +111,13 @@ public final class BackupChain {
      * and are no longer needed.
      */
     static void delete(
-            BackupDirectory backup, Map<String, Set<String>> children, Set<String> directoriesInUse)
+            BackupDirectory backup, Map<String, Set<String>> childrenByParent, Set<String> directoriesInUse)
             throws IOException {
-        var parent = backup.parent();
+        var parent = backup.parentBackup();
         backup.delete();
         if (parent.isPresent()) {
-            children.getOrDefault(parent.get().name(), new HashSet<>()).remove(backup.name());
-            deleteIfMarkedAndUnused(parent.get(), children, directoriesInUse);
+            childrenByParent.getOrDefault(parent.get().name(), new HashSet<>()).remove(backup.name());
+            deleteIfMarkedAndUnused(parent.get(), childrenByParent, directoriesInUse);
         }
     }
 }

@@ -47,9 +47,9 @@ public record BackupDirectory(Path path) {
                     .enable(SerializationFeature.INDENT_OUTPUT)
                     .build();
 
-    /** Lists the subdirectories of {@code target}, sorted by name. Symbolic links are skipped. */
-    public static List<BackupDirectory> listIn(Path target) throws IOException {
-        try (var entries = Files.list(target)) {
+    /** Lists the subdirectories of {@code root}, sorted by name. Symbolic links are skipped. */
+    public static List<BackupDirectory> listIn(Path root) throws IOException {
+        try (var entries = Files.list(root)) {
             return entries.filter(entry -> Files.isDirectory(entry, LinkOption.NOFOLLOW_LINKS))
                     .sorted()
                     .map(BackupDirectory::new)
@@ -69,20 +69,20 @@ public record BackupDirectory(Path path) {
      * Returns whether this is a backup. A matching directory name is enough, because a damaged
      * backup may have lost its files.
      */
-    public boolean isBackup() {
-        return hasManifest()
+    public boolean looksLikeBackup() {
+        return hasManifestFile()
                 || Files.exists(path.resolve(SPEC_FILE))
                 || BACKUP_NAME.matcher(name()).matches();
     }
 
-    boolean hasManifest() {
+    boolean hasManifestFile() {
         return Files.exists(path.resolve(MANIFEST_FILE));
     }
 
     /** Returns the manifest; empty if it is missing or invalid. */
     public Optional<BackupManifest> manifest() {
         try {
-            return Optional.ofNullable(JSON.treeToValue(read(MANIFEST_FILE), BackupManifest.class))
+            return Optional.ofNullable(JSON.treeToValue(readJson(MANIFEST_FILE), BackupManifest.class))
                     .filter(manifest ->
                             manifest.files().keySet().stream()
                                     .allMatch(FILE_NAME.asMatchPredicate()))
@@ -94,7 +94,7 @@ public record BackupDirectory(Path path) {
     }
 
     /** Returns the parent of an incremental backup. The parent's directory may no longer exist. */
-    public Optional<BackupDirectory> parent() {
+    public Optional<BackupDirectory> parentBackup() {
         return manifest()
                 .flatMap(BackupManifest::parent)
                 .map(name -> new BackupDirectory(path.resolveSibling(name)));
@@ -128,7 +128,7 @@ public record BackupDirectory(Path path) {
     /** Returns the VM's specification; empty if it is missing or invalid. */
     public Optional<ObjectNode> specification() {
         try {
-            return read(SPEC_FILE) instanceof ObjectNode spec
+            return readJson(SPEC_FILE) instanceof ObjectNode spec
                     ? Optional.of(spec)
                     : Optional.empty();
         } catch (IOException _) {
@@ -151,7 +151,7 @@ public record BackupDirectory(Path path) {
     /**
      * Returns the space that a restore needs. Without a manifest, the result is only a lower bound.
      */
-    public long restoredBytes() {
+    public long restoredSizeBytes() {
         return manifest()
                 .map(BackupManifest::restoredBytes)
                 .orElseGet(() ->
@@ -160,7 +160,7 @@ public record BackupDirectory(Path path) {
                                 .sum());
     }
 
-    private JsonNode read(String name) throws IOException {
+    private JsonNode readJson(String name) throws IOException {
         var file = path.resolve(name);
         if (!Files.isRegularFile(file) || Files.size(file) > MIB) {
             throw new IOException(file + " is not a regular file or exceeds 1 MiB");
@@ -168,7 +168,7 @@ public record BackupDirectory(Path path) {
         return JSON.readTree(file.toFile());
     }
 
-    public void write(String name, Object json) throws IOException {
+    public void writeJson(String name, Object json) throws IOException {
         Files.writeString(path.resolve(name), JSON.writeValueAsString(json) + "\n");
     }
 
@@ -212,17 +212,17 @@ public record BackupDirectory(Path path) {
      * Returns a copy of the specification in which the disks refer to this backup's images. The
      * disks also get explicit sizes, so that the VM does not need the images after its first start.
      *
-     * @param location the path of this directory on the servers
+     * @param pathOnServers the path of this directory on the servers
      */
-    public ObjectNode withImages(ObjectNode specification, Path location) {
+    public ObjectNode specWithImagePaths(ObjectNode specification, Path pathOnServers) {
         var spec = specification.deepCopy();
         for (var disk : backedUpDisks(spec)) {
             var image = imageFileName(disk);
-            disk.put("image", location.resolve(image).toString());
+            disk.put("image", pathOnServers.resolve(image).toString());
             // The UEFI variable store has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
                     && disk.path("sizeMiB").asText("0").equals("0")) {
-                diskSize(image).ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
+                virtualSizeBytes(image).ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
             }
         }
         return spec;
@@ -232,7 +232,7 @@ public record BackupDirectory(Path path) {
      * Changes the VM name in a specification. If {@code keepsIdentity} is false, the VM also gets
      * new MAC addresses and a new UUID.
      */
-    public static void rename(ObjectNode spec, String name, boolean keepsIdentity) {
+    public static void renameVmInSpec(ObjectNode spec, String name, boolean keepsIdentity) {
         if (spec.path("cloudInit") instanceof ObjectNode cloudInit
                 && !cloudInit.hasNonNull("instance")) {
             // Keep the instance ID, or cloud-init would repeat the first-boot setup in the restored
@@ -255,7 +255,7 @@ public record BackupDirectory(Path path) {
      * Returns the virtual size of an image in bytes; empty if the image is not a readable qcow2
      * file.
      */
-    public Optional<Long> diskSize(String image) {
+    public Optional<Long> virtualSizeBytes(String image) {
         if (!Files.isRegularFile(path.resolve(image))) {
             return Optional.empty();
         }

@@ -48,34 +48,34 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      * series.
      */
     public Origin nextOrigin() throws IOException {
-        var imageDirectories =
-                context.images().stream()
+        var restoreSources =
+                context.sourceImages().stream()
                         .map(image -> realPath(Path.of(image).resolveSibling("")))
                         .collect(toSet());
-        var predecessors = new TreeSet<String>();
+        var predecessorVmIds = new TreeSet<String>();
         var origins = new ArrayList<Origin>();
         // The VM may have been restored from another target directory.
         var backups = new LinkedHashSet<>(BackupDirectory.listIn(target));
-        imageDirectories.forEach(source -> backups.add(new BackupDirectory(source)));
+        restoreSources.forEach(source -> backups.add(new BackupDirectory(source)));
         for (var backup : backups) {
             matchingOrigin(backup)
                     .ifPresent(origin -> {
                         origins.add(origin);
                         if (origin.vmId().equals(context.vmId())
-                                || imageDirectories.contains(realPath(backup.path()))) {
-                            predecessors.add(origin.vmId());
-                            predecessors.addAll(origin.predecessors());
+                                || restoreSources.contains(realPath(backup.path()))) {
+                            predecessorVmIds.add(origin.vmId());
+                            predecessorVmIds.addAll(origin.predecessors());
                         }
                     });
         }
-        predecessors.remove(context.vmId());
+        predecessorVmIds.remove(context.vmId());
         long lastSequence =
                 origins.stream()
-                        .filter(originWithSequence(0, predecessors)::continuesSeriesOf)
+                        .filter(originWithSequence(0, predecessorVmIds)::continuesSeriesOf)
                         .mapToLong(Origin::sequence)
                         .max()
                         .orElse(0);
-        return originWithSequence(lastSequence + 1, predecessors);
+        return originWithSequence(lastSequence + 1, predecessorVmIds);
     }
 
     /**
@@ -101,7 +101,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                 // pruned as a duplicate.
                 .flatMap(newest ->
                         newest.manifest().filter(BackupManifest::unchanged).isPresent()
-                                ? newest.parent()
+                                ? newest.parentBackup()
                                 : Optional.of(newest))
                 .filter(parent ->
                         !context.options().full()
@@ -116,11 +116,11 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         return originWithSequence(0, Set.of());
     }
 
-    private Origin originWithSequence(long sequence, Set<String> predecessors) {
+    private Origin originWithSequence(long sequence, Set<String> predecessorVmIds) {
         return new Origin(
                 context.clusterId(),
                 context.vmId(),
-                List.copyOf(predecessors),
+                List.copyOf(predecessorVmIds),
                 context.options().series(),
                 sequence);
     }
@@ -152,7 +152,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .orElseThrow(() -> new IOException(completed.path().toString()));
         var warnings = new ArrayList<String>();
         var olderBackups = new ArrayList<NumberedBackup>();
-        var orphanNames = new ArrayList<String>();
+        var unrelatedNames = new ArrayList<String>();
         for (var backup : BackupDirectory.listIn(target)) {
             if (backup.isUnfinished()
                     || !backup.vmName().equals(vm)
@@ -163,19 +163,19 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                     sequenceOf(backup, newestOrigin)
                             .filter(number -> number < newestOrigin.sequence());
             if (sequence.isEmpty()) {
-                if (isOrphan(backup, newestOrigin)) {
-                    orphanNames.add(backup.name());
+                if (isUnrelated(backup, newestOrigin)) {
+                    unrelatedNames.add(backup.name());
                 }
-            } else if (BackupVerification.findMissingFiles(backup).isEmpty()) {
+            } else if (BackupVerification.findMissingOrTruncatedFiles(backup).isEmpty()) {
                 olderBackups.add(new NumberedBackup(backup, sequence.get()));
             } else {
                 warnings.add(backup.name() + " is damaged and was neither counted nor removed");
             }
         }
-        if (!orphanNames.isEmpty()) {
+        if (!unrelatedNames.isEmpty()) {
             warnings.add(
                     "kept %d older backup(s) from an earlier VM or of unknown origin, such as %s; remove them manually when no longer needed"
-                            .formatted(orphanNames.size(), orphanNames.getFirst()));
+                            .formatted(unrelatedNames.size(), unrelatedNames.getFirst()));
         }
         var removed = new ArrayList<String>();
 
@@ -186,7 +186,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                 newestOrigin.series().equals(BackupOptions.DAILY.series())
                                         && imageChecksums(candidate.backup()).equals(checksums))
                         .collect(toSet());
-        var children = BackupChain.childrenByParent(target, vm);
+        var childrenByParent = BackupChain.childrenByParent(target, vm);
         // Remove the newest first, so that every remaining backup still has its parent if pruning
         // is interrupted.
         for (var candidate :
@@ -199,8 +199,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                         .sorted(Comparator.comparingLong(NumberedBackup::sequence).reversed())
                         .toList()) {
             var name = candidate.backup().name();
-            if (children.getOrDefault(name, Set.of()).isEmpty()) {
-                tryRemove(candidate.backup(), directoriesInUse, guard, children)
+            if (childrenByParent.getOrDefault(name, Set.of()).isEmpty()) {
+                tryRemove(candidate.backup(), directoriesInUse, guard, childrenByParent)
                         .ifPresentOrElse(
                                 reason -> warnings.addFirst(name + " was not removed: " + reason),
                                 () -> removed.addFirst(name));
@@ -223,8 +223,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                     .filter(newestOrigin::continuesSeriesOf)
                     .map(Origin::sequence);
         }
-        long index = context.recorded().indexOf(backup.name());
-        return index < 0 ? Optional.empty() : Optional.of(index - context.recorded().size());
+        long index = context.recordedBackupNames().indexOf(backup.name());
+        return index < 0 ? Optional.empty() : Optional.of(index - context.recordedBackupNames().size());
     }
 
     private static Map<String, Checksum> imageChecksums(BackupDirectory backup) {
@@ -237,7 +237,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
      * Returns whether the backup has no origin or belongs to an unrelated VM that had the same
      * name. Such a backup is never pruned.
      */
-    private boolean isOrphan(BackupDirectory backup, Origin newestOrigin) {
+    private boolean isUnrelated(BackupDirectory backup, Origin newestOrigin) {
         return backup.origin().isEmpty()
                 || matchingOrigin(backup)
                         .filter(origin ->
@@ -251,7 +251,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
             BackupDirectory backup,
             Set<String> directoriesInUse,
             RemovalGuard guard,
-            Map<String, Set<String>> children) {
+            Map<String, Set<String>> childrenByParent) {
         try {
             BackupChain.requireUnused(backup, directoriesInUse);
             if (hasForeignFiles(backup, backup.imageNames()::contains)) {
@@ -261,7 +261,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                     backup.path().toString(),
                     currentlyInUse -> {
                         BackupChain.requireUnused(backup, currentlyInUse);
-                        BackupChain.delete(backup, children, currentlyInUse);
+                        BackupChain.delete(backup, childrenByParent, currentlyInUse);
                     });
             return Optional.empty();
         } catch (FileSystemException e) {

@@ -1,6 +1,6 @@
 package dev.belay.backup;
 
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -33,8 +33,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
      * Verifies every file of the backup and, if the backup is incremental, the images of its
      * ancestors.
      */
-    public static BackupVerification of(BackupDirectory backup, Consumer<ByteCount> progress) {
-        return of(backup, progress, new HashMap<>());
+    public static BackupVerification verify(BackupDirectory backup, Consumer<ByteProgress> progress) {
+        return verify(backup, progress, new HashMap<>());
     }
 
     /**
@@ -43,11 +43,11 @@ public record BackupVerification(Integrity result, List<String> problems) {
      * @param resultCache the results by file, so that ancestors shared by several backups are read
      *     only once
      */
-    public static BackupVerification of(
+    public static BackupVerification verify(
             BackupDirectory backup,
-            Consumer<ByteCount> progress,
+            Consumer<ByteProgress> progress,
             Map<Path, Optional<String>> resultCache) {
-        var problems = new ArrayList<>(findMissingFiles(backup));
+        var problems = new ArrayList<>(findMissingOrTruncatedFiles(backup));
         // Sort the files by disk, newest first. An incremental backup may be reading them
         // concurrently, and it also proceeds disk by disk.
         var files =
@@ -63,12 +63,12 @@ public record BackupVerification(Integrity result, List<String> problems) {
                                 files.put(ancestor.path().resolve(name), checksum));
                 files.remove(ancestor.path().resolve(BackupDirectory.SPEC_FILE));
             }
-            var blockListener =
+            var bytesReadListener =
                     Checksum.cumulativeProgress(
                             files.values().stream().mapToLong(Checksum::bytes).sum(), progress);
             files.forEach((file, checksum) ->
                     resultCache
-                            .computeIfAbsent(file, _ -> findMismatch(file, checksum, blockListener))
+                            .computeIfAbsent(file, _ -> findMismatch(file, checksum, bytesReadListener))
                             .map(problem ->
                                     file.startsWith(backup.path())
                                             ? problem
@@ -86,22 +86,22 @@ public record BackupVerification(Integrity result, List<String> problems) {
      * Reports missing and truncated files in the backup and its ancestors, without computing
      * checksums.
      */
-    public static List<String> findMissingFiles(BackupDirectory backup) {
-        var problems = new ArrayList<>(findMissingFilesIgnoringAncestors(backup));
-        var chain = BackupChain.ancestors(backup);
-        for (var ancestor : chain) {
+    public static List<String> findMissingOrTruncatedFiles(BackupDirectory backup) {
+        var problems = new ArrayList<>(findOwnFileProblems(backup));
+        var ancestors = BackupChain.ancestors(backup);
+        for (var ancestor : ancestors) {
             if (!Files.isDirectory(ancestor.path(), LinkOption.NOFOLLOW_LINKS)) {
                 problems.add(
                         "it depends on the backup %s, which is missing".formatted(ancestor.name()));
-            } else if (!ancestor.hasManifest()) {
+            } else if (!ancestor.hasManifestFile()) {
                 problems.add(
                         ancestorProblem(ancestor, BackupDirectory.MANIFEST_FILE + " is missing"));
             } else {
-                findMissingFilesIgnoringAncestors(ancestor)
+                findOwnFileProblems(ancestor)
                         .forEach(problem -> problems.add(ancestorProblem(ancestor, problem)));
             }
         }
-        if (chain.size() >= BackupChain.MAX_LENGTH) {
+        if (ancestors.size() >= BackupChain.MAX_LENGTH) {
             problems.add(
                     "its chain is circular or has more than %d backups"
                             .formatted(BackupChain.MAX_LENGTH));
@@ -117,16 +117,16 @@ public record BackupVerification(Integrity result, List<String> problems) {
         return backup.manifest().map(BackupManifest::files).orElse(Map.of());
     }
 
-    private static List<String> findMissingFilesIgnoringAncestors(BackupDirectory backup) {
+    private static List<String> findOwnFileProblems(BackupDirectory backup) {
         if (backup.isUnfinished()) {
             return List.of("it was never completed");
         }
         if (backup.specification().isEmpty()) {
             return List.of(BackupDirectory.SPEC_FILE + " is missing or invalid");
         }
-        if (!backup.hasManifest()) {
+        if (!backup.hasManifestFile()) {
             return backup.imageNames().stream()
-                    .filter(image -> backup.diskSize(image).isEmpty())
+                    .filter(image -> backup.virtualSizeBytes(image).isEmpty())
                     .map(image -> image + " is missing or not a qcow2 image")
                     .toList();
         }
@@ -154,20 +154,20 @@ public record BackupVerification(Integrity result, List<String> problems) {
      * Verifies one disk image and its backing images, and describes the first damage found. Images
      * without a recorded checksum are skipped.
      */
-    public static Optional<String> verifyImage(Path image, Consumer<ByteCount> progress) {
+    public static Optional<String> verifyImage(Path image, Consumer<ByteProgress> progress) {
         var backup = new BackupDirectory(image.resolveSibling(""));
         var name = String.valueOf(image.getFileName());
-        long total =
+        long totalBytes =
                 Stream.concat(Stream.of(backup), BackupChain.ancestors(backup).stream())
                         .flatMap(chainMember -> Stream.ofNullable(checksums(chainMember).get(name)))
                         .mapToLong(Checksum::bytes)
                         .sum();
-        var blockListener = Checksum.cumulativeProgress(total, progress);
-        return findMismatch(backup, name, blockListener)
+        var bytesReadListener = Checksum.cumulativeProgress(totalBytes, progress);
+        return findMismatch(backup, name, bytesReadListener)
                 .or(() ->
                         BackupChain.ancestors(backup).stream()
                                 .flatMap(chainMember ->
-                                        findMismatch(chainMember, name, blockListener)
+                                        findMismatch(chainMember, name, bytesReadListener)
                                                 .map(problem ->
                                                         ancestorProblem(chainMember, problem))
                                                 .stream())

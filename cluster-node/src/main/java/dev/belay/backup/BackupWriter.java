@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.input.Mappers;
 import dev.belay.model.BackupContext;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
@@ -38,9 +38,9 @@ public final class BackupWriter {
 
     private final BackupParameters parameters;
     private final Path path;
-    private final BackupDirectory draft;
+    private final BackupDirectory unfinished;
     private final String vm;
-    private final Instant created = Instant.now();
+    private final Instant createdAt = Instant.now();
     private final Optional<BackupSeries> series;
     private final List<String> removedBackups = new ArrayList<>();
     private Optional<BackupManifest.Origin> origin;
@@ -49,7 +49,7 @@ public final class BackupWriter {
 
     /**
      * Creates the directory under its temporary name. The guest may be frozen during this call, so
-     * reading other backups is left to {@link #assignSequence}.
+     * reading other backups is left to {@link #assignSequenceNumber}.
      */
     public BackupWriter(String vm, BackupParameters parameters, Optional<BackupContext> context)
             throws IOException {
@@ -61,47 +61,47 @@ public final class BackupWriter {
                         new BackupSeries(requestedPath.resolveSibling(""), vm, backupContext));
 
         path = reserveDirectory(requestedPath);
-        draft = new BackupDirectory(unfinishedPath(path));
+        unfinished = new BackupDirectory(unfinishedPath(path));
         origin = series.map(BackupSeries::unnumberedOrigin);
         try {
-            draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+            unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         } catch (IOException e) {
             discard();
             throw e;
         }
     }
 
-    private BackupManifest manifest(Map<String, Checksum> files, long restoredBytes) {
+    private BackupManifest manifest(Map<String, Checksum> files, long restoredSizeBytes) {
         return new BackupManifest(
                 BackupManifest.FORMAT,
                 vm,
                 String.valueOf(path.getFileName()),
-                created.toString(),
+                createdAt.toString(),
                 origin,
                 files,
-                restoredBytes,
+                restoredSizeBytes,
                 parent.map(BackupDirectory::name),
                 unchanged,
-                series.flatMap(backupSeries -> backupSeries.context().options().snapshot()));
+                series.flatMap(backupSeries -> backupSeries.context().options().snapshotName()));
     }
 
     /** Assigns the next sequence number in the series. Call this before copying the disks. */
-    public void assignSequence() throws IOException {
+    public void assignSequenceNumber() throws IOException {
         if (series.isPresent()) {
             origin = Optional.of(series.get().nextOrigin());
-            draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+            unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
         }
     }
 
-    /** Chooses the parent for an incremental backup. Call this after {@link #assignSequence}. */
+    /** Chooses the parent for an incremental backup. Call this after {@link #assignSequenceNumber}. */
     public void chooseParent() throws IOException {
         parent =
                 series.isPresent()
-                        ? series.get().findParent(origin.orElseThrow(), parameters.keep())
+                        ? series.get().findParent(origin.orElseThrow(), parameters.keepCount())
                         : Optional.empty();
         // Record the parent in the manifest now, so that another server does not prune the parent
         // while it is being read.
-        draft.write(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
+        unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
     }
 
     /**
@@ -110,12 +110,12 @@ public final class BackupWriter {
      *
      * @return the reason for the fallback, if any
      */
-    public Optional<String> verifyParent(Consumer<ByteCount> progress) {
+    public Optional<String> verifyParent(Consumer<ByteProgress> progress) {
         if (parent.isEmpty()) {
             return Optional.empty();
         }
         var parentBackup = parent.get();
-        var verification = BackupVerification.of(parentBackup, progress);
+        var verification = BackupVerification.verify(parentBackup, progress);
         if (verification.result() == BackupVerification.Integrity.INTACT) {
             return Optional.empty();
         }
@@ -172,7 +172,7 @@ public final class BackupWriter {
     }
 
     public Path imagePath(String disk) {
-        return draft.path().resolve(disk + ".qcow2");
+        return unfinished.path().resolve(disk + ".qcow2");
     }
 
     /**
@@ -181,7 +181,7 @@ public final class BackupWriter {
      */
     public void touch() {
         var _ =
-                draft.path()
+                unfinished.path()
                         .resolve(BackupDirectory.MANIFEST_FILE)
                         .toFile()
                         .setLastModified(System.currentTimeMillis());
@@ -193,7 +193,7 @@ public final class BackupWriter {
                 removedBackups.addAll(
                         series.get()
                                 .removeAbandoned(
-                                        Files.getLastModifiedTime(draft.path()).toInstant()));
+                                        Files.getLastModifiedTime(unfinished.path()).toInstant()));
             }
         } catch (IOException e) {
             LOG.warn("Cannot remove unfinished backups next to {}", path, e);
@@ -204,12 +204,12 @@ public final class BackupWriter {
      * Writes the specification and the checksums, and gives the directory its final name. The
      * backup is durable when this method returns.
      */
-    public void complete(long restoredBytes, Consumer<ByteCount> progress) throws IOException {
+    public void complete(long restoredSizeBytes, Consumer<ByteProgress> progress) throws IOException {
         var spec = (ObjectNode) Mappers.PLAIN.readTree(parameters.specification());
-        draft.write(BackupDirectory.SPEC_FILE, draft.withImages(spec, path));
+        unfinished.writeJson(BackupDirectory.SPEC_FILE, unfinished.specWithImagePaths(spec, path));
         var files =
-                Stream.concat(draft.imageNames().stream(), Stream.of(BackupDirectory.SPEC_FILE))
-                        .map(draft.path()::resolve)
+                Stream.concat(unfinished.imageNames().stream(), Stream.of(BackupDirectory.SPEC_FILE))
+                        .map(unfinished.path()::resolve)
                         .toList();
         var blockListener =
                 Checksum.cumulativeProgress(
@@ -219,10 +219,10 @@ public final class BackupWriter {
             DurableFile.force(file);
             checksums.put(file.getFileName().toString(), Checksum.of(file, blockListener));
         }
-        draft.write(BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredBytes));
-        DurableFile.force(draft.path().resolve(BackupDirectory.MANIFEST_FILE));
-        DurableFile.force(draft.path());
-        Files.move(draft.path(), path, StandardCopyOption.ATOMIC_MOVE);
+        unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(checksums, restoredSizeBytes));
+        DurableFile.force(unfinished.path().resolve(BackupDirectory.MANIFEST_FILE));
+        DurableFile.force(unfinished.path());
+        Files.move(unfinished.path(), path, StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(path.resolveSibling(""));
     }
 
@@ -232,15 +232,15 @@ public final class BackupWriter {
      */
     public BackupSeries.PruneResult prune(RemovalGuard guard) {
         var warnings = new ArrayList<String>();
-        if (parameters.keep() > 0 && series.isEmpty()) {
+        if (parameters.keepCount() > 0 && series.isEmpty()) {
             warnings.add(RETENTION_PAUSED_WARNING);
-        } else if (parameters.keep() > 0) {
+        } else if (parameters.keepCount() > 0) {
             try {
                 var pruned =
                         series.orElseThrow()
                                 .prune(
                                         new BackupDirectory(path),
-                                        parameters.keep(),
+                                        parameters.keepCount(),
                                         parameters.protectedDirectories(),
                                         guard);
                 removedBackups.addAll(pruned.removed());
@@ -256,11 +256,11 @@ public final class BackupWriter {
     /** Deletes the files written so far, unless the backup is complete. */
     public void discard() {
         try {
-            if (Files.isDirectory(draft.path())) {
-                draft.delete();
+            if (Files.isDirectory(unfinished.path())) {
+                unfinished.delete();
             }
         } catch (IOException e) {
-            LOG.warn("Cannot remove {}", draft.path(), e);
+            LOG.warn("Cannot remove {}", unfinished.path(), e);
         }
     }
 }

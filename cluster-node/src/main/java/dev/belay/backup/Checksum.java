@@ -1,6 +1,6 @@
 package dev.belay.backup;
 
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.NativeDigest;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -17,10 +17,10 @@ public record Checksum(long bytes, String sha256) {
     /**
      * Computes the checksum of a file.
      *
-     * @param progress receives the length of each block that is read; may throw an exception to
+     * @param onBytesRead receives the length of each block that is read; may throw an exception to
      *     cancel the computation
      */
-    public static Checksum of(Path file, LongConsumer progress) throws IOException {
+    public static Checksum of(Path file, LongConsumer onBytesRead) throws IOException {
         try (var in = Files.newInputStream(file)) {
             var digest = NativeDigest.of("SHA-256");
             var buffer = new byte[BUFFER_BYTES];
@@ -28,7 +28,7 @@ public record Checksum(long bytes, String sha256) {
             for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
                 digest.update(buffer, 0, n);
                 bytes += n;
-                progress.accept(n);
+                onBytesRead.accept(n);
             }
             return new Checksum(bytes, HexFormat.of().formatHex(digest.digest()));
         }
@@ -37,9 +37,9 @@ public record Checksum(long bytes, String sha256) {
     /**
      * Returns a listener that adds up block lengths and reports the running total after each block.
      */
-    public static LongConsumer cumulativeProgress(long total, Consumer<ByteCount> progress) {
+    public static LongConsumer cumulativeProgress(long totalBytes, Consumer<ByteProgress> onProgress) {
         var bytesRead = new AtomicLong();
         return blockLength ->
-                progress.accept(new ByteCount(bytesRead.addAndGet(blockLength), total));
+                onProgress.accept(new ByteProgress(bytesRead.addAndGet(blockLength), totalBytes));
     }
 }

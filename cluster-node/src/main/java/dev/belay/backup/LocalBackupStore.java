@@ -8,7 +8,7 @@ import dev.belay.model.VmName;
 import dev.belay.os.Await;
 import dev.belay.os.Threads;
 import dev.belay.replica.BackupStore;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.RemovalGuard;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,13 +27,13 @@ import java.util.function.Consumer;
 /** Lists, verifies and removes backups on this server's file systems. */
 public final class LocalBackupStore implements BackupStore {
     /** Keeps the list small enough to be sent to another node in one message. */
-    private static final int MAX_LISTED = 200;
+    private static final int MAX_LISTED_BACKUPS = 200;
 
     /** Limits how many threads can get stuck when the storage hangs. */
     private final Semaphore ioThreadPermits = new Semaphore(8);
 
     private final AdmissionControl admission;
-    private volatile RemovalGuard guard = RemovalGuard.NONE;
+    private volatile RemovalGuard removalGuard = RemovalGuard.NONE;
 
     /** Runs a task once the server has the capacity to process the given number of bytes. */
     public interface AdmissionControl {
@@ -49,20 +49,20 @@ public final class LocalBackupStore implements BackupStore {
     }
 
     @Override
-    public void setRemovalGuard(RemovalGuard guard) {
-        this.guard = guard;
+    public void setRemovalGuard(RemovalGuard removalGuard) {
+        this.removalGuard = removalGuard;
     }
 
-    public RemovalGuard guard() {
-        return guard;
+    public RemovalGuard removalGuard() {
+        return removalGuard;
     }
 
     @Override
-    public CompletionStage<List<ListedBackup>> list(VmName vm, String vmIds, List<String> targets) {
-        var ids = List.of(vmIds.split(" ", -1));
+    public CompletionStage<List<ListedBackup>> list(VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories) {
+        var ids = List.of(spaceSeparatedVmIds.split(" ", -1));
         return runInBackground(() -> {
             var backups = new ArrayList<Map.Entry<BackupDirectory, BackupManifest>>();
-            for (var target : targets) {
+            for (var target : targetDirectories) {
                 for (var backup :
                         Files.isDirectory(Path.of(target))
                                 ? BackupDirectory.listIn(Path.of(target))
@@ -87,7 +87,7 @@ public final class LocalBackupStore implements BackupStore {
                                                     entry.getValue().snapshot().isPresent())
                                     .thenComparing(entry -> entry.getValue().created())
                                     .reversed())
-                    .limit(MAX_LISTED)
+                    .limit(MAX_LISTED_BACKUPS)
                     .map(entry -> toListedBackup(entry.getKey(), entry.getValue()))
                     .toList();
         });
@@ -101,11 +101,11 @@ public final class LocalBackupStore implements BackupStore {
                 manifest.snapshot(),
                 manifest.files().values().stream().mapToLong(Checksum::bytes).sum(),
                 manifest.parent(),
-                BackupVerification.findMissingFiles(backup).stream().findFirst());
+                BackupVerification.findMissingOrTruncatedFiles(backup).stream().findFirst());
     }
 
     @Override
-    public CompletionStage<GuestChannel> verify(String directory) {
+    public CompletionStage<DataChannel> verify(String directory) {
         var backup = new BackupDirectory(Path.of(directory));
         var job =
                 new ProgressJob(
@@ -114,11 +114,11 @@ public final class LocalBackupStore implements BackupStore {
     }
 
     private void verify(BackupDirectory backup, ProgressJob job) throws IOException {
-        admission.run(backup.restoredBytes(), job::reportWaiting, () -> requireIntact(backup, job));
-        var spec = backup.withImages(backup.specification().orElseThrow(), backup.path());
+        admission.run(backup.restoredSizeBytes(), job::reportWaiting, () -> requireIntact(backup, job));
+        var spec = backup.specWithImagePaths(backup.specification().orElseThrow(), backup.path());
         job.send(
                 ProgressLine.succeeded(
-                        Map.of("restoredBytes", backup.restoredBytes(), "specification", spec)));
+                        Map.of("restoredBytes", backup.restoredSizeBytes(), "specification", spec)));
     }
 
     /**
@@ -131,9 +131,9 @@ public final class LocalBackupStore implements BackupStore {
                         Optional.of(
                                         String.join(
                                                 "; ",
-                                                BackupVerification.of(backup, progress).problems()))
+                                                BackupVerification.verify(backup, progress).problems()))
                                 .filter(text -> !text.isEmpty()))) {
-            var damage = verification.await(count -> job.reportBytes(count.done(), count.total()));
+            var damage = verification.await(bytes -> job.reportBytes(bytes.done(), bytes.total()));
             if (damage.isPresent()) {
                 throw new IOException(
                         "%s is damaged: %s. Nothing was changed."
@@ -148,8 +148,8 @@ public final class LocalBackupStore implements BackupStore {
                         () -> {
                             var backup = new BackupDirectory(Path.of(directory));
                             if (backup.manifest().isPresent()) {
-                                BackupChain.remove(backup, guard);
-                            } else if (backup.hasManifest()) {
+                                BackupChain.remove(backup, removalGuard);
+                            } else if (backup.hasManifestFile()) {
                                 throw new IOException(
                                         "Cannot read the manifest of "
                                                 + directory

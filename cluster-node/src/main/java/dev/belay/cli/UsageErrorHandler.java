@@ -17,11 +17,11 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
     /**
      * A suggestion for unknown subcommands of a command group.
      *
-     * @param aliases the unsupported names that trigger this suggestion, separated by spaces
+     * @param foreignNames the unsupported names that trigger this suggestion, separated by spaces
      * @param replacement the equivalent subcommand, or a full sentence if no single subcommand is
      *     equivalent
      */
-    private record Suggestion(String group, String aliases, String replacement) {}
+    private record Suggestion(String group, String foreignNames, String replacement) {}
 
     private static final List<Suggestion> SUGGESTIONS =
             List.of(
@@ -65,10 +65,10 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
     public int handleParseException(ParameterException error, String[] args) {
         var commandLine = error.getCommandLine();
         var err = commandLine.getErr();
-        var name = commandLine.getCommandSpec().qualifiedName();
+        var commandName = commandLine.getCommandSpec().qualifiedName();
         if (error instanceof UnmatchedArgumentException unmatched && isUnknownCommand(unmatched)) {
             var unknownCommand = unmatched.getUnmatched().getFirst();
-            err.println("belay: Unknown command '%s %s'.".formatted(name, unknownCommand));
+            err.println("belay: Unknown command '%s %s'.".formatted(commandName, unknownCommand));
             err.println("       " + remedy(commandLine, unknownCommand));
         } else {
             err.println("belay: " + error.getMessage());
@@ -76,7 +76,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
             if (!options.isEmpty()) {
                 err.println("       Did you mean: " + String.join(", ", options));
             } else if (commandLine.getSubcommands().isEmpty()) {
-                err.println("       See: %s --help".formatted(name));
+                err.println("       See: %s --help".formatted(commandName));
             } else {
                 commandLine.usage(err);
             }
@@ -96,7 +96,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
     }
 
     private static String remedy(CommandLine commandLine, String unknownCommand) {
-        var name = commandLine.getCommandSpec().qualifiedName();
+        var commandName = commandLine.getCommandSpec().qualifiedName();
         return suggestionFor(commandLine, unknownCommand)
                 .or(() ->
                         Spelling.closestMatch(
@@ -104,7 +104,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
                 .map(replacement ->
                         replacement.contains("belay ")
                                 ? replacement
-                                : "Did you mean: %s %s".formatted(name, replacement))
+                                : "Did you mean: %s %s".formatted(commandName, replacement))
                 .orElseGet(() ->
                         "Available commands: "
                                 + String.join(", ", commandLine.getSubcommands().keySet()));
@@ -114,7 +114,7 @@ final class UsageErrorHandler implements IParameterExceptionHandler {
         return SUGGESTIONS.stream()
                 .filter(suggestion -> suggestion.group().equals(commandLine.getCommandName()))
                 .filter(suggestion ->
-                        List.of(suggestion.aliases().split(" "))
+                        List.of(suggestion.foreignNames().split(" "))
                                 .contains(unknownCommand.toLowerCase(Locale.ROOT)))
                 .map(Suggestion::replacement)
                 .filter(replacement ->

@@ -9,8 +9,8 @@ import java.util.stream.Collectors;
 
 /** Reads and validates the per-bridge network settings of a server. */
 public final class BridgeSettings {
-    private static final String UPLINKS = "belay.uplinks";
-    private static final String GATEWAYS = "belay.gateways";
+    private static final String UPLINKS_KEY = "belay.uplinks";
+    private static final String GATEWAYS_KEY = "belay.gateways";
 
     /** Matches the interface names that the kernel allows. */
     private static final Pattern NIC_NAME = Pattern.compile("(?!\\.{1,2}$)[^/\\s:]{1,15}");
@@ -21,12 +21,12 @@ public final class BridgeSettings {
      * Returns the configured client-facing NICs by bridge name. A bridge need not have an entry.
      */
     public static Map<String, String> uplinks(Config config) {
-        return stringMap(config, UPLINKS);
+        return stringMap(config, UPLINKS_KEY);
     }
 
     /** Returns the configured gateways by bridge name. A bridge need not have an entry. */
     public static Map<String, String> gateways(Config config) {
-        return stringMap(config, GATEWAYS);
+        return stringMap(config, GATEWAYS_KEY);
     }
 
     private static Map<String, String> stringMap(Config config, String key) {
@@ -38,11 +38,11 @@ public final class BridgeSettings {
     }
 
     static void check(Config config, ConfigErrors errors) {
-        check(config, UPLINKS, "a NIC name", NIC_NAME.asMatchPredicate(), errors);
-        check(config, GATEWAYS, "an IPv4 address", HostAddress::isIpv4, errors);
+        checkPerBridgeSetting(config, UPLINKS_KEY, "a NIC name", NIC_NAME.asMatchPredicate(), errors);
+        checkPerBridgeSetting(config, GATEWAYS_KEY, "an IPv4 address", HostAddress::isIpv4, errors);
     }
 
-    private static void check(
+    private static void checkPerBridgeSetting(
             Config config,
             String key,
             String expected,

@@ -21,13 +21,13 @@ import java.util.regex.Pattern;
  * A node's parsed and validated configuration.
  *
  * @param config all settings, including defaults
- * @param nodes the cluster's nodes, including the local node
+ * @param nodeDirectory the cluster's nodes, including the local node
  * @param savedMembers this node's saved copy of the member list, or empty if the configuration
  *     lists the nodes statically
  */
 public record ConfigFile(
         Config config,
-        NodeDirectory nodes,
+        NodeDirectory nodeDirectory,
         Optional<SavedMembers> savedMembers,
         FenceAgents fenceAgents,
         Endpoint endpoint) {
@@ -83,7 +83,7 @@ public record ConfigFile(
      * Returns the default settings of a standalone server. They are used to inspect a machine that
      * has no configuration file yet.
      */
-    public static ConfigFile unconfigured() {
+    public static ConfigFile standaloneDefaults() {
         var standalone = ConfigFactory.parseString(STANDALONE_CONFIG);
         var sourceName = "the environment";
         try {
@@ -152,11 +152,11 @@ public record ConfigFile(
             // configuration change.
             nodes.flatMap(
                             new NameResolutionCheck(NameResolutionCheck::resolveWithTimeout)
-                                    ::validate)
+                                    ::findProblem)
                     .ifPresent(
                             reason -> errors.addTransient(config, "belay.cluster.nodes", reason));
             var agents =
-                    FenceAgents.readAgent(
+                    FenceAgents.read(
                             config, nodes, nodeListReader.savedMembers().isEmpty(), errors);
             var endpoint = EndpointSettings.read(config, errors);
             if (errors.isEmpty()) {

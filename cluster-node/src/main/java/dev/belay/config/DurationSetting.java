@@ -24,23 +24,23 @@ record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
     private static final String DUMMY_KEY = "span";
 
     /** Returns a setting type for durations of a second or longer. */
-    static DurationSetting ofSeconds() {
+    static DurationSetting typicallySeconds() {
         return new DurationSetting(1000, false);
     }
 
     /** Returns a setting type for durations of minutes or hours. */
-    static DurationSetting ofHours() {
+    static DurationSetting typicallyHours() {
         return new DurationSetting(1000, true);
     }
 
     /** Returns a setting type for durations that may be shorter than a second. */
-    static DurationSetting ofMillis(long minUnitlessMillis) {
+    static DurationSetting withMinUnitlessMillis(long minUnitlessMillis) {
         return new DurationSetting(minUnitlessMillis, false);
     }
 
     /** Returns a setting type that also accepts "off". */
     SettingType orOff() {
-        return text -> isOff(text) ? Optional.empty() : validate(text);
+        return text -> isOff(text) ? Optional.empty() : findError(text);
     }
 
     static boolean isOff(String text) {
@@ -51,7 +51,7 @@ record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
     }
 
     @Override
-    public Optional<String> validate(String text) {
+    public Optional<String> findError(String text) {
         var matcher = NUMBER_AND_UNIT.matcher(text.strip());
         if (!matcher.matches()) {
             return Optional.of("must be a duration such as 30s, not " + ConfigErrors.quote(text));

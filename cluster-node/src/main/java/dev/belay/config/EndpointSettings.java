@@ -52,7 +52,7 @@ final class EndpointSettings {
     }
 
     private Optional<SharedToken> readToken(Path file) {
-        return read(TOKEN_FILE, () -> SharedToken.read(file));
+        return loadOrRecordError(TOKEN_FILE, () -> SharedToken.read(file));
     }
 
     private Optional<SSLContext> readTlsContext() {
@@ -68,7 +68,7 @@ final class EndpointSettings {
             return Optional.empty();
         }
         return certificateFile.flatMap(file ->
-                read(CERTIFICATE, () -> ServerCertificate.read(file, keyFile.orElseThrow())));
+                loadOrRecordError(CERTIFICATE, () -> ServerCertificate.loadSslContext(file, keyFile.orElseThrow())));
     }
 
     private Optional<Path> configuredFile(String setting) {
@@ -82,7 +82,7 @@ final class EndpointSettings {
     /**
      * Loads a file. Failures count as transient, because the file may be created or replaced later.
      */
-    private <T> Optional<T> read(String setting, FileLoader<T> loader) {
+    private <T> Optional<T> loadOrRecordError(String setting, FileLoader<T> loader) {
         try {
             return Optional.of(loader.load());
         } catch (IllegalArgumentException e) {

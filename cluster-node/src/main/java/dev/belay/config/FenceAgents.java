@@ -23,11 +23,11 @@ import java.util.TreeMap;
  * @param unknownServers the configured server names that do not belong to any cluster node
  */
 public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<String> unknownServers) {
-    private static final String AGENTS = "belay.fencing.agents";
-    private static final String PROGRAM = "program";
-    private static final String TIMEOUT = "timeout";
-    private static final String OPTIONS = "options";
-    private static final List<String> ALLOWED_KEYS = List.of(PROGRAM, TIMEOUT, OPTIONS);
+    private static final String AGENTS_PATH = "belay.fencing.agents";
+    private static final String PROGRAM_KEY = "program";
+    private static final String TIMEOUT_KEY = "timeout";
+    private static final String OPTIONS_KEY = "options";
+    private static final List<String> ALLOWED_KEYS = List.of(PROGRAM_KEY, TIMEOUT_KEY, OPTIONS_KEY);
 
     public FenceAgents {
         agents = Map.copyOf(agents);
@@ -41,18 +41,18 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
      * @param hasStaticNodeList whether the configuration lists the nodes. Server names are checked
      *     for typos only in that case, because otherwise an unknown server may join later.
      */
-    static FenceAgents readAgent(
+    static FenceAgents read(
             Config config,
             Optional<NodeDirectory> nodes,
             boolean hasStaticNodeList,
             ConfigErrors errors) {
-        if (!(config.getValue(AGENTS) instanceof ConfigObject section)) {
-            errors.add(config, AGENTS, "must have the form { <server> { program = … } }");
+        if (!(config.getValue(AGENTS_PATH) instanceof ConfigObject section)) {
+            errors.add(config, AGENTS_PATH, "must have the form { <server> { program = … } }");
             return new FenceAgents(Map.of(), List.of());
         }
         var agents = new HashMap<ServerName, FenceAgentSettings>();
         for (var entry : section.entrySet()) {
-            var path = childPath(AGENTS, entry.getKey());
+            var path = childPath(AGENTS_PATH, entry.getKey());
             if (entry.getValue() instanceof ConfigObject agent) {
                 readAgent(config, path, agent, errors)
                         .ifPresent(settings ->
@@ -76,7 +76,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
         try {
             return Optional.of(new ServerName(name));
         } catch (IllegalArgumentException e) {
-            errors.add(value.origin(), AGENTS + ": " + e.getMessage());
+            errors.add(value.origin(), AGENTS_PATH + ": " + e.getMessage());
             return Optional.empty();
         }
     }
@@ -110,7 +110,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                         .ifPresent(suggestion ->
                                 errors.add(
                                         config,
-                                        childPath(AGENTS, name),
+                                        childPath(AGENTS_PATH, name),
                                         "no such server in belay.cluster.nodes. Did you mean %s?"
                                                 .formatted(suggestion))));
     }
@@ -125,23 +125,23 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
                         "unknown setting. A fence agent takes 'program', 'timeout' and 'options'; put the agent's parameters in 'options'");
             }
         }
-        var programKey = childPath(path, PROGRAM);
-        if (!config.hasPath(programKey) || config.getString(programKey).isBlank()) {
-            errors.add(agent.origin(), programKey + ": a program is required");
+        var programPath = childPath(path, PROGRAM_KEY);
+        if (!config.hasPath(programPath) || config.getString(programPath).isBlank()) {
+            errors.add(agent.origin(), programPath + ": a program is required");
             return Optional.empty();
         }
         return Optional.of(
                 new FenceAgentSettings(
-                        config.getString(programKey),
-                        readTimeout(config, childPath(path, TIMEOUT), errors),
-                        readOptions(config, childPath(path, OPTIONS), errors)));
+                        config.getString(programPath),
+                        readTimeout(config, childPath(path, TIMEOUT_KEY), errors),
+                        readOptions(config, childPath(path, OPTIONS_KEY), errors)));
     }
 
     private static Duration readTimeout(Config config, String path, ConfigErrors errors) {
         if (!config.hasPath(path)) {
             return FenceAgentSettings.DEFAULT_TIMEOUT;
         }
-        var error = DurationSetting.ofSeconds().validate(config.getString(path));
+        var error = DurationSetting.typicallySeconds().findError(config.getString(path));
         if (error.isPresent()) {
             errors.add(config, path, error.get());
             return FenceAgentSettings.DEFAULT_TIMEOUT;
@@ -164,16 +164,16 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
             return options;
         }
         for (var entry : section.entrySet()) {
-            var optionKey = childPath(path, entry.getKey());
+            var optionPath = childPath(path, entry.getKey());
             var isScalar =
                     switch (entry.getValue().valueType()) {
                         case STRING, NUMBER, BOOLEAN -> true;
                         case OBJECT, LIST, NULL -> false;
                     };
             // getString preserves a number's original text, so 0123 does not become 123.
-            var value = isScalar ? config.getString(optionKey) : "";
+            var value = isScalar ? config.getString(optionPath) : "";
             if (!isScalar || value.lines().count() > 1) {
-                errors.add(entry.getValue().origin(), optionKey + ": must be a single-line string");
+                errors.add(entry.getValue().origin(), optionPath + ": must be a single-line string");
             }
             options.put(entry.getKey(), value);
         }

@@ -22,9 +22,9 @@ final class HoconTokens {
      * One token.
      *
      * @param text the token's text, without enclosing double quotes
-     * @param isAdjacent whether the token follows the previous token without whitespace
+     * @param isAdjacentToPrevious whether the token follows the previous token without whitespace
      */
-    record Token(Kind kind, String text, int line, boolean isAdjacent) {
+    record Token(Kind kind, String text, int lineNumber, boolean isAdjacentToPrevious) {
         boolean isSymbol(String symbol) {
             return kind == Kind.SYMBOL && text.equals(symbol);
         }
@@ -48,17 +48,17 @@ final class HoconTokens {
     static List<Token> tokenize(String text) {
         var tokens = new ArrayList<Token>();
         var matcher = TOKEN.matcher(text);
-        int line = 1;
+        int lineNumber = 1;
         boolean isAdjacent = false;
         while (matcher.find()) {
             for (var kind : Kind.values()) {
                 var rawText = matcher.group(kind.ordinal() + 1);
                 if (rawText != null) {
-                    tokens.add(new Token(kind, stripQuotes(kind, rawText), line, isAdjacent));
+                    tokens.add(new Token(kind, stripQuotes(kind, rawText), lineNumber, isAdjacent));
                 }
             }
             isAdjacent = !matcher.group().isBlank();
-            line += (int) matcher.group().chars().filter(c -> c == '\n').count();
+            lineNumber += (int) matcher.group().chars().filter(c -> c == '\n').count();
         }
         return tokens;
     }

@@ -46,7 +46,7 @@ final class HoconTypos {
     private final ConfigErrors silentErrors = new ConfigErrors("");
     private final ConfigErrors syntaxErrors = new ConfigErrors("");
     private final Deque<OpenBracket> openBrackets = new ArrayDeque<>();
-    private final List<Token> words = new ArrayList<>();
+    private final List<Token> pendingTokens = new ArrayList<>();
     private String key = "";
     private boolean isAfterSeparator;
 
@@ -75,10 +75,10 @@ final class HoconTypos {
     private void scan(String text) {
         for (var token : HoconTokens.tokenize(text)) {
             switch (token.kind()) {
-                case WORD, QUOTED_STRING -> words.add(token);
+                case WORD, QUOTED_STRING -> pendingTokens.add(token);
                 case UNCLOSED_STRING -> {
-                    syntaxErrors.add(token.line(), "missing closing double quote");
-                    words.add(token);
+                    syntaxErrors.add(token.lineNumber(), "missing closing double quote");
+                    pendingTokens.add(token);
                 }
                 case COMMENT -> onComment(token);
                 case LINE_END -> endEntry();
@@ -106,25 +106,25 @@ final class HoconTypos {
 
     private void onOpeningBracket(Token token) {
         boolean isInObject = !openBrackets.isEmpty() && !openBrackets.peek().isList();
-        if (isInObject && !isAfterSeparator && words.isEmpty()) {
+        if (isInObject && !isAfterSeparator && pendingTokens.isEmpty()) {
             syntaxErrors.add(openBrackets.pop().line(), "unclosed {");
         } else if (openBrackets.isEmpty() && !isAfterSeparator && token.isSymbol("[")) {
-            syntaxErrors.add(token.line(), "unexpected [; all settings must be inside belay { … }");
+            syntaxErrors.add(token.lineNumber(), "unexpected [; all settings must be inside belay { … }");
         }
         openBrackets.push(
                 new OpenBracket(
-                        token.text(), token.line(), isAfterSeparator ? key : joinedWords()));
+                        token.text(), token.lineNumber(), isAfterSeparator ? key : pendingText()));
         resetEntry();
     }
 
     private void onClosingBracket(Token token) {
-        if (isAfterSeparator && words.isEmpty()) {
+        if (isAfterSeparator && pendingTokens.isEmpty()) {
             syntaxErrors.add(separatorLine, missingValueMessage());
         }
         endEntry();
         boolean isList = token.isSymbol("]");
         if (openBrackets.isEmpty()) {
-            syntaxErrors.add(token.line(), "unmatched %s".formatted(token.text()));
+            syntaxErrors.add(token.lineNumber(), "unmatched %s".formatted(token.text()));
             return;
         }
         if (openBrackets.peek().isList() != isList) {
@@ -140,13 +140,13 @@ final class HoconTypos {
     /** Handles an equals sign or a colon, which ends a key. */
     private void onSeparator(Token token) {
         if (!isAfterSeparator) {
-            key = joinedWords();
-            words.clear();
+            key = pendingText();
+            pendingTokens.clear();
             isAfterSeparator = true;
-            separatorLine = token.line();
+            separatorLine = token.lineNumber();
             return;
         }
-        if (!words.isEmpty() && words.getFirst().line() > separatorLine) {
+        if (!pendingTokens.isEmpty() && pendingTokens.getFirst().lineNumber() > separatorLine) {
             // The current setting has no value, so HOCON reads the key on the next line as its
             // value.
             syntaxErrors.add(separatorLine, missingValueMessage());
@@ -154,26 +154,26 @@ final class HoconTypos {
             onSeparator(token);
             return;
         }
-        var lastWord = words.isEmpty() ? token : words.getLast();
-        if (words.size() > 1 && !lastWord.isAdjacent()) {
-            syntaxErrors.add(token.line(), "missing comma before '%s'".formatted(lastWord.text()));
-            words.removeLast();
+        var lastWord = pendingTokens.isEmpty() ? token : pendingTokens.getLast();
+        if (pendingTokens.size() > 1 && !lastWord.isAdjacentToPrevious()) {
+            syntaxErrors.add(token.lineNumber(), "missing comma before '%s'".formatted(lastWord.text()));
+            pendingTokens.removeLast();
             checkValue();
             key = lastWord.text();
-            words.clear();
+            pendingTokens.clear();
         } else {
-            syntaxErrors.add(token.line(), needsQuotesMessage("it contains " + token.text()));
-            words.add(token);
+            syntaxErrors.add(token.lineNumber(), needsQuotesMessage("it contains " + token.text()));
+            pendingTokens.add(token);
         }
     }
 
     private void onComment(Token token) {
-        var lastWord = words.isEmpty() ? token : words.getLast();
-        boolean looksComplete =
+        var lastWord = pendingTokens.isEmpty() ? token : pendingTokens.getLast();
+        boolean isDeliberateComment =
                 NUMBER_OR_BOOLEAN.matcher(lastWord.text()).matches() && !isFenceAgentOption();
-        if (isInValue() && token.isAdjacent() && lastWord.kind() == Kind.WORD && !looksComplete) {
+        if (isInValue() && token.isAdjacentToPrevious() && lastWord.kind() == Kind.WORD && !isDeliberateComment) {
             silentErrors.add(
-                    token.line(),
+                    token.lineNumber(),
                     needsQuotesMessage(
                             "otherwise %s starts a comment"
                                     .formatted(token.text().startsWith("#") ? "#" : "//")));
@@ -183,13 +183,13 @@ final class HoconTypos {
     /** Ends a setting or an element of a list. */
     private void endEntry() {
         if (isInValue()) {
-            if (words.isEmpty()) {
+            if (pendingTokens.isEmpty()) {
                 // The value may follow on the next line.
                 return;
             }
             checkValue();
-        } else if (!words.isEmpty() && !words.getFirst().text().equals("include")) {
-            syntaxErrors.add(words.getFirst().line(), missingSeparatorMessage());
+        } else if (!pendingTokens.isEmpty() && !pendingTokens.getFirst().text().equals("include")) {
+            syntaxErrors.add(pendingTokens.getFirst().lineNumber(), missingSeparatorMessage());
         }
         resetEntry();
     }
@@ -198,7 +198,7 @@ final class HoconTypos {
      * Builds the message from the first word only, because the rest of the line may be a password.
      */
     private String missingSeparatorMessage() {
-        var firstWord = words.getFirst().text();
+        var firstWord = pendingTokens.getFirst().text();
         return NUMBER.matcher(firstWord).matches()
                 ? "unexpected %s after a comma; numbers cannot contain commas".formatted(firstWord)
                 : "missing equals sign after '%s'".formatted(firstWord);
@@ -210,29 +210,29 @@ final class HoconTypos {
     }
 
     private void checkValue() {
-        if (words.isEmpty()) {
+        if (pendingTokens.isEmpty()) {
             return;
         }
-        var firstWord = words.getFirst();
-        var lastWord = words.getLast();
+        var firstWord = pendingTokens.getFirst();
+        var lastWord = pendingTokens.getLast();
         if (firstWord.kind() == Kind.WORD
                 && lastWord.kind() == Kind.WORD
                 && hasNonHoconQuotes(firstWord.text(), lastWord.text())) {
             silentErrors.add(
-                    firstWord.line(),
+                    firstWord.lineNumber(),
                     needsQuotesMessage("other quotation marks become part of the value"));
         }
-        for (var word : words) {
+        for (var word : pendingTokens) {
             if (word.text().indexOf(REPLACEMENT_CHARACTER) >= 0) {
                 silentErrors.add(
-                        word.line(),
+                        word.lineNumber(),
                         "the value of '%s' is not valid UTF-8. Save the file as UTF-8"
                                 .formatted(key));
             }
             var reserved = RESERVED_CHARACTER.matcher(word.text());
             if (word.kind() == Kind.WORD && reserved.find()) {
                 syntaxErrors.add(
-                        word.line(), needsQuotesMessage("it contains " + reserved.group()));
+                        word.lineNumber(), needsQuotesMessage("it contains " + reserved.group()));
             }
         }
     }
@@ -259,12 +259,12 @@ final class HoconTypos {
                 || openBrackets.stream().anyMatch(bracket -> bracket.key().endsWith("options"));
     }
 
-    private String joinedWords() {
-        return String.join(" ", words.stream().map(Token::text).toList());
+    private String pendingText() {
+        return String.join(" ", pendingTokens.stream().map(Token::text).toList());
     }
 
     private void resetEntry() {
-        words.clear();
+        pendingTokens.clear();
         isAfterSeparator = false;
         if (!openBrackets.isEmpty() && openBrackets.peek().isList()) {
             key = openBrackets.peek().key();

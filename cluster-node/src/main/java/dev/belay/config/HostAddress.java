@@ -98,14 +98,14 @@ public final class HostAddress {
     }
 
     private static Optional<String> validate(String text, String portHint) {
-        var withPort = WITH_PORT.matcher(text);
-        if (withPort.matches()) {
-            return Optional.of("use %s without a port; %s".formatted(withPort.group(1), portHint));
+        var portMatcher = WITH_PORT.matcher(text);
+        if (portMatcher.matches()) {
+            return Optional.of("use %s without a port; %s".formatted(portMatcher.group(1), portHint));
         }
-        var withNetmask = WITH_NETMASK.matcher(text);
-        if (withNetmask.matches()) {
+        var netmaskMatcher = WITH_NETMASK.matcher(text);
+        if (netmaskMatcher.matches()) {
             return Optional.of(
-                    "use %s without a prefix length or netmask".formatted(withNetmask.group(1)));
+                    "use %s without a prefix length or netmask".formatted(netmaskMatcher.group(1)));
         }
         boolean isValid =
                 text.contains(":")

@@ -10,7 +10,7 @@ record IntegerSetting(long min, long max) implements SettingType {
             Pattern.compile("([0-9]{1,3})((?:[.,_' ][0-9]{3})+)");
 
     @Override
-    public Optional<String> validate(String text) {
+    public Optional<String> findError(String text) {
         if (INTEGER.matcher(text.strip()).matches()) {
             long number = Long.parseLong(text.strip());
             return number >= min && number <= max

@@ -24,13 +24,13 @@ record KeyCheck(Config config, ConfigErrors errors) {
      * Rejects keys outside {@code belay { }}, where they would have no effect. A key is exempt if
      * it configures a library or is used in a substitution.
      *
-     * @param text the content of the configuration file
+     * @param fileContent the content of the configuration file
      */
-    void checkTopLevelKeys(String text) {
+    void checkTopLevelKeys(String fileContent) {
         for (var entry : config.root().entrySet()) {
             var key = entry.getKey();
             if (!Set.of(BELAY, PEKKO).contains(key)
-                    && !isUsedInSubstitution(key, text)
+                    && !isUsedInSubstitution(key, fileContent)
                     && !isLibraryKey(key)) {
                 errors.add(entry.getValue().origin(), misplacedKeyMessage(key));
             }
@@ -46,36 +46,36 @@ record KeyCheck(Config config, ConfigErrors errors) {
         return !KnownKeys.isGroup(key) && ConfigFactory.defaultReference().root().containsKey(key);
     }
 
-    private static boolean isUsedInSubstitution(String key, String text) {
+    private static boolean isUsedInSubstitution(String key, String fileContent) {
         return Pattern.compile("\\$\\{\\??\\s*\"?" + Pattern.quote(key) + "\\b")
-                .matcher(text)
+                .matcher(fileContent)
                 .find();
     }
 
     private static String misplacedKeyMessage(String key) {
-        boolean isMistyped =
+        boolean isMisspelledBelay =
                 Spelling.closestMatch(key.toLowerCase(Locale.ROOT), List.of(BELAY)).isPresent();
-        return isMistyped
+        return isMisspelledBelay
                 ? "unknown section '%s'. Did you mean belay?".formatted(key)
                 : "'%s' has no effect outside belay { }. Move it inside the braces or remove it"
                         .formatted(key);
     }
 
     void checkBelaySettings() {
-        check("", config.getObject(BELAY));
+        checkGroup("", config.getObject(BELAY));
     }
 
-    private void check(String group, ConfigObject settings) {
-        settings.forEach((key, value) -> check(group + ConfigUtil.joinPath(key), value));
+    private void checkGroup(String group, ConfigObject settings) {
+        settings.forEach((key, value) -> checkSetting(group + ConfigUtil.joinPath(key), value));
     }
 
-    private void check(String key, ConfigValue value) {
+    private void checkSetting(String key, ConfigValue value) {
         var path = BELAY + "." + key;
         var type = KnownKeys.typeOf(key);
         if (type.isPresent()) {
             if (isScalar(value)) {
                 type.get()
-                        .validate(config.getString(path))
+                        .findError(config.getString(path))
                         .ifPresent(error ->
                                 errors.add(
                                         value.origin(),
@@ -85,7 +85,7 @@ record KeyCheck(Config config, ConfigErrors errors) {
             }
         } else if (!KnownKeys.isStructured(key)) {
             if (value instanceof ConfigObject group && !group.isEmpty()) {
-                check(key + ".", group);
+                checkGroup(key + ".", group);
             } else {
                 errors.add(
                         value.origin(),

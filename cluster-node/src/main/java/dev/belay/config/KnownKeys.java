@@ -40,16 +40,16 @@ final class KnownKeys {
                         "ntfy",
                         "uptime-kuma"),
                 "alerts.webhook-format");
-        register(SettingType.httpUrl(), "alerts.webhook", "alerts.heartbeat-url");
+        register(SettingType.httpUrlOrEmpty(), "alerts.webhook", "alerts.heartbeat-url");
         register(SettingType.mailAddresses(), "alerts.mail.to", "alerts.mail.from");
         register(HostAddress::validateMailServer, "alerts.mail.server");
         register(SettingType.portOrAuto(), "alerts.mail.port");
         register(SettingType.oneOf("starttls", "on", "off"), "alerts.mail.tls");
         register(SettingType.any(), "alerts.mail.user", "alerts.mail.password-file");
         register(SettingType.any(), "qemu.system", "qemu.storage-daemon", "qemu.img", "qemu.leash");
-        register(SettingType.lowerCaseIfMatches("(kvm|tcg)(:(kvm|tcg))*"), "qemu.accel");
-        register(SettingType.lowerCaseIfMatches("pc|q35"), "qemu.machine");
-        register(SettingType.lowerCaseIfMatches("host|max|qemu64"), "qemu.cpu");
+        register(SettingType.requiringLowerCaseFor("(kvm|tcg)(:(kvm|tcg))*"), "qemu.accel");
+        register(SettingType.requiringLowerCaseFor("pc|q35"), "qemu.machine");
+        register(SettingType.requiringLowerCaseFor("host|max|qemu64"), "qemu.cpu");
         register(HostAddress::validateListenAddress, "http.address");
         register(SettingType.portOrAuto(), "http.port");
         register(
@@ -70,38 +70,38 @@ final class KnownKeys {
         register(new IntegerSetting(0, Integer.MAX_VALUE), "server.starts-at-once");
         register(SettingType.onOrOff(), "detour.allowed", "lease.change-terms", "qemu.confine");
         register(SettingType.oneOf("prove", "trust"), "lockstep.preflight");
-        register(DurationSetting.ofHours(), "calm.cool-down");
+        register(DurationSetting.typicallyHours(), "calm.cool-down");
         register(
-                DurationSetting.ofSeconds(),
+                DurationSetting.typicallySeconds(),
                 "calm.freeze-window",
                 "detour.trust-after",
                 "lease.duration");
-        register(DurationSetting.ofSeconds(), "membership.confirm-refused", "membership.absent");
+        register(DurationSetting.typicallySeconds(), "membership.confirm-refused", "membership.absent");
         register(
-                DurationSetting.ofMillis(100),
+                DurationSetting.withMinUnitlessMillis(100),
                 "cluster.look-before-founding",
                 "cluster.version-after");
-        register(DurationSetting.ofMillis(100).orOff(), "fencing.after-silence");
+        register(DurationSetting.withMinUnitlessMillis(100).orOff(), "fencing.after-silence");
         register(
-                DurationSetting.ofMillis(10),
+                DurationSetting.withMinUnitlessMillis(10),
                 "journal.election-timeout-min",
                 "journal.election-timeout-max");
         register(
-                DurationSetting.ofMillis(10),
+                DurationSetting.withMinUnitlessMillis(10),
                 "lease.renew-interval",
                 "lease.kill-budget",
                 "lease.margin");
         register(
-                DurationSetting.ofMillis(10),
+                DurationSetting.withMinUnitlessMillis(10),
                 "membership.confirm-silent",
                 "mirror.silence",
                 "lockstep.silence");
         register(
-                DurationSetting.ofMillis(10),
+                DurationSetting.withMinUnitlessMillis(10),
                 "lockstep.checkpoint-delay",
                 "lockstep.latency-budget");
         register(
-                DurationSetting.ofMillis(10),
+                DurationSetting.withMinUnitlessMillis(10),
                 "lockstep.checkpoint-delay-min",
                 "lockstep.checkpoint-delay-max");
     }

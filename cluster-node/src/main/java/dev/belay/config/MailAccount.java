@@ -61,7 +61,7 @@ public record MailAccount(
                         Stream.of(setting(config, "from"), user)
                                 .filter(address -> !address.isEmpty())
                                 .filter(address ->
-                                        SettingType.mailAddresses().validate(address).isEmpty())
+                                        SettingType.mailAddresses().findError(address).isEmpty())
                                 .findFirst()
                                 .orElse(to.getFirst()),
                         to));
@@ -93,7 +93,7 @@ public record MailAccount(
 
     private static boolean isSettingValid(Config config, String key) {
         return KnownKeys.typeOf((PREFIX + key).substring("belay.".length()))
-                .flatMap(type -> type.validate(setting(config, key)))
+                .flatMap(type -> type.findError(setting(config, key)))
                 .isEmpty();
     }
 

@@ -12,11 +12,11 @@ import java.util.regex.Pattern;
 final class MebibytesSetting implements SettingType {
     private static final Pattern WITH_UNIT =
             Pattern.compile("([0-9]{1,6})\\s*([MGT])(i?B)?", Pattern.CASE_INSENSITIVE);
-    private static final SettingType NUMBER =
+    private static final SettingType PLAIN_NUMBER =
             new IntegerSetting(Integer.MIN_VALUE, Integer.MAX_VALUE);
 
     @Override
-    public Optional<String> validate(String text) {
+    public Optional<String> findError(String text) {
         var matcher = WITH_UNIT.matcher(text.strip());
         return matcher.matches()
                 ? Optional.of(
@@ -25,7 +25,7 @@ final class MebibytesSetting implements SettingType {
                                         Long.parseLong(matcher.group(1))
                                                 << shiftToMiB(matcher.group(2)),
                                         text.strip()))
-                : NUMBER.validate(text);
+                : PLAIN_NUMBER.findError(text);
     }
 
     private static int shiftToMiB(String unit) {

@@ -38,12 +38,12 @@ record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {
         }
     }
 
-    Optional<String> validate(NodeDirectory nodes) {
-        var self = nodes.selfNode();
-        if (nodes.nodes().size() == 1 || hasLiteralIp(self) || !resolvesToLoopback(self)) {
+    Optional<String> findProblem(NodeDirectory directory) {
+        var self = directory.selfNode();
+        if (directory.nodes().size() == 1 || hasLiteralIp(self) || !resolvesToLoopback(self)) {
             return Optional.empty();
         }
-        boolean isSingleMachineCluster = nodes.nodes().stream().allMatch(this::resolvesToLoopback);
+        boolean isSingleMachineCluster = directory.nodes().stream().allMatch(this::resolvesToLoopback);
         return isSingleMachineCluster
                 ? Optional.empty()
                 : Optional.of(

@@ -24,8 +24,8 @@ import java.util.function.Function;
  * {@code belay.cluster.nodes}, which is the same on all nodes, or from {@link SavedMembers}.
  */
 record NodeListReader(Config config, ConfigErrors errors) {
-    private static final String NODES = "belay.cluster.nodes";
-    private static final String LOCAL_NODE_NAME = "belay.node.name";
+    private static final String NODES_KEY = "belay.cluster.nodes";
+    private static final String NODE_NAME_KEY = "belay.node.name";
 
     /**
      * Every node must monitor all other nodes, and monitored-by-nr-of-members in
@@ -48,24 +48,24 @@ record NodeListReader(Config config, ConfigErrors errors) {
      * saved, or if the configuration has a static list.
      */
     Optional<SavedMembers> savedMembers() {
-        var nodesValue = config.getValue(NODES);
-        if (nodesValue.valueType() != ConfigValueType.LIST || !config.getList(NODES).isEmpty()) {
+        var nodesValue = config.getValue(NODES_KEY);
+        if (nodesValue.valueType() != ConfigValueType.LIST || !config.getList(NODES_KEY).isEmpty()) {
             return Optional.empty();
         }
         try {
             return SavedMembers.read(Path.of(config.getString("belay.node.data-dir")));
         } catch (IOException e) {
-            errors.addTransient(config, NODES, String.valueOf(e.getMessage()));
+            errors.addTransient(config, NODES_KEY, String.valueOf(e.getMessage()));
             return Optional.empty();
         }
     }
 
     private Optional<NodeDirectory> toNodeDirectory(SavedMembers saved) {
-        var name = config.getString(LOCAL_NODE_NAME);
+        var name = config.getString(NODE_NAME_KEY);
         if (!name.isEmpty() && !name.equals(saved.self().value())) {
             errors.add(
                     config,
-                    LOCAL_NODE_NAME,
+                    NODE_NAME_KEY,
                     "this node joined its cluster as %s. Remove the setting"
                             .formatted(saved.self()));
             return Optional.empty();
@@ -87,30 +87,30 @@ record NodeListReader(Config config, ConfigErrors errors) {
         if (saved.isPresent()) {
             return toNodeDirectory(saved.get());
         }
-        boolean hasName = !config.getString(LOCAL_NODE_NAME).isEmpty();
+        boolean hasName = !config.getString(NODE_NAME_KEY).isEmpty();
         if (!hasName) {
             errors.add(
                     0,
                     "the node name is missing. Set %s or the environment variable BELAY_NODE_NAME"
-                            .formatted(LOCAL_NODE_NAME));
+                            .formatted(NODE_NAME_KEY));
         }
-        var nodesValue = config.getValue(NODES);
+        var nodesValue = config.getValue(NODES_KEY);
         if (nodesValue.valueType() != ConfigValueType.LIST) {
-            errors.add(config, NODES, "must be a list of nodes in brackets [ ]");
+            errors.add(config, NODES_KEY, "must be a list of nodes in brackets [ ]");
             return Optional.empty();
         }
-        var values = config.getList(NODES);
+        var values = config.getList(NODES_KEY);
         if (values.isEmpty()) {
             errors.add(
                     0,
-                    NODES
+                    NODES_KEY
                             + " is missing. List all nodes there, identically on every node, or create a cluster without a static list: belay init");
             return Optional.empty();
         }
         if (SavedMembers.existsIn(Path.of(config.getString("belay.node.data-dir")))) {
             errors.add(
                     config,
-                    NODES,
+                    NODES_KEY,
                     "this cluster was created with belay init and manages its own node list. Remove the setting");
             return Optional.empty();
         }
@@ -119,7 +119,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
             return Optional.empty();
         }
         boolean isValid =
-                checkCounts(entries) & checkUnique(entries) & checkLoopbackAddresses(entries);
+                checkNodeAndVoterCounts(entries) & checkUnique(entries) & checkLoopbackAddresses(entries);
         var nodes = entries.stream().map(Entry::node).toList();
         return hasName
                 ? findSelf(nodes).filter(_ -> isValid).map(self -> new NodeDirectory(self, nodes))
@@ -130,28 +130,28 @@ record NodeListReader(Config config, ConfigErrors errors) {
         if (value.valueType() != ConfigValueType.OBJECT) {
             errors.add(
                     value.origin(),
-                    NODES
+                    NODES_KEY
                             + ": each node must have the form { name = …, address = …, role = server }");
             return Optional.empty();
         }
-        var entry = value.atKey("node").getConfig("node");
+        var nodeConfig = value.atKey("node").getConfig("node");
         var fields = new HashMap<String, String>();
         boolean isValid = true;
-        for (var field : entry.root().entrySet()) {
-            var error = validateField(entry, field.getKey(), field.getValue());
+        for (var field : nodeConfig.root().entrySet()) {
+            var error = validateField(nodeConfig, field.getKey(), field.getValue());
             error.ifPresent(message -> errors.add(field.getValue().origin(), message));
             isValid &= error.isEmpty();
             if (error.isEmpty()) {
-                fields.put(field.getKey(), entry.getString(field.getKey()));
+                fields.put(field.getKey(), nodeConfig.getString(field.getKey()));
             }
         }
         for (var key : List.of(NAME, ADDRESS, ROLE)) {
-            if (!entry.root().containsKey(key)) {
+            if (!nodeConfig.root().containsKey(key)) {
                 errors.add(
                         value.origin(),
                         "%s: a node%s has no %s"
                                 .formatted(
-                                        NODES,
+                                        NODES_KEY,
                                         fields.containsKey(NAME)
                                                 ? ", " + fields.get(NAME) + ","
                                                 : "",
@@ -159,16 +159,16 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 isValid = false;
             }
         }
-        return isValid ? Optional.of(new Entry(toNode(entry, fields), value)) : Optional.empty();
+        return isValid ? Optional.of(new Entry(toNode(nodeConfig, fields), value)) : Optional.empty();
     }
 
-    private Node toNode(Config entry, Map<String, String> fields) {
+    private Node toNode(Config nodeConfig, Map<String, String> fields) {
         return new Node(
                 new ServerName(fields.getOrDefault(NAME, "")),
                 Role.valueOf(fields.getOrDefault(ROLE, "").toUpperCase(Locale.ROOT)),
                 HostAddress.withBrackets(fields.getOrDefault(ADDRESS, "")),
                 port(),
-                !entry.hasPath(VOTER) || entry.getBoolean(VOTER),
+                !nodeConfig.hasPath(VOTER) || nodeConfig.getBoolean(VOTER),
                 fields.getOrDefault(API, ""));
     }
 
@@ -184,14 +184,14 @@ record NodeListReader(Config config, ConfigErrors errors) {
         }
     }
 
-    private static Optional<String> validateField(Config entry, String key, ConfigValue value) {
+    private static Optional<String> validateField(Config nodeConfig, String key, ConfigValue value) {
         if (!ALLOWED_KEYS.contains(key)) {
             return Optional.of(
                     "unknown node setting '%s'%s".formatted(key, hintForUnknownKey(key)));
         }
         var text =
                 switch (value.valueType()) {
-                    case STRING, NUMBER, BOOLEAN -> entry.getString(key);
+                    case STRING, NUMBER, BOOLEAN -> nodeConfig.getString(key);
                     case OBJECT, LIST, NULL -> "";
                 };
         var error =
@@ -200,8 +200,8 @@ record NodeListReader(Config config, ConfigErrors errors) {
                     case ADDRESS -> HostAddress.validateNodeAddress(text);
                     case ROLE ->
                             SettingType.oneOf("server", "witness")
-                                    .validate(text.toLowerCase(Locale.ROOT));
-                    case VOTER -> SettingType.onOrOff().validate(text);
+                                    .findError(text.toLowerCase(Locale.ROOT));
+                    case VOTER -> SettingType.onOrOff().findError(text);
                     default -> Optional.<String>empty();
                 };
         return error.map(message -> "node %s: %s".formatted(key, message));
@@ -225,24 +225,24 @@ record NodeListReader(Config config, ConfigErrors errors) {
         }
     }
 
-    private boolean checkCounts(List<Entry> entries) {
+    private boolean checkNodeAndVoterCounts(List<Entry> entries) {
         if (entries.size() > MAX_NODES) {
             errors.add(
                     config,
-                    NODES,
+                    NODES_KEY,
                     "at most %d nodes are supported, but %d are listed. Set up a second cluster for the rest"
                             .formatted(MAX_NODES, entries.size()));
             return false;
         }
-        long voters = entries.stream().filter(entry -> entry.node().voter()).count();
-        if (voters != 1 && voters != 3 && voters != 5) {
+        long voterCount = entries.stream().filter(entry -> entry.node().voter()).count();
+        if (voterCount != 1 && voterCount != 3 && voterCount != 5) {
             errors.add(
                     config,
-                    NODES,
+                    NODES_KEY,
                     "must have 3 or 5 voters (or 1 for testing), not %d. %s"
                             .formatted(
-                                    voters,
-                                    voters == 2
+                                    voterCount,
+                                    voterCount == 2
                                             ? "Add a witness on a third machine"
                                             : "Set voter = false on the remaining nodes"));
             return false;
@@ -265,7 +265,7 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 errors.add(
                         entry.source().origin(),
                         "%s: two nodes have the %s %s"
-                                .formatted(NODES, fieldName, HostAddress.withoutBrackets(value)));
+                                .formatted(NODES_KEY, fieldName, HostAddress.withoutBrackets(value)));
                 isValid = false;
             }
             seen.add(value);
@@ -288,24 +288,24 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 errors.add(
                         entry.source().origin(),
                         "%s: %s is a loopback address. Use the address of %s on the cluster network"
-                                .formatted(NODES, entry.node().address(), entry.node().name())));
+                                .formatted(NODES_KEY, entry.node().address(), entry.node().name())));
         return loopbackEntries.isEmpty();
     }
 
     private Optional<ServerName> findSelf(List<Node> nodes) {
-        var name = config.getString(LOCAL_NODE_NAME);
+        var name = config.getString(NODE_NAME_KEY);
         var names = nodes.stream().map(node -> node.name().value()).toList();
         if (names.contains(name)) {
             return Optional.of(new ServerName(name));
         }
         var suggestion = Spelling.closestMatch(name.toLowerCase(Locale.ROOT), names);
         errors.add(
-                config.getValue(LOCAL_NODE_NAME).origin(),
+                config.getValue(NODE_NAME_KEY).origin(),
                 "%s: %s is not listed in %s (%s)%s"
                         .formatted(
-                                LOCAL_NODE_NAME,
+                                NODE_NAME_KEY,
                                 ConfigErrors.quote(name),
-                                NODES,
+                                NODES_KEY,
                                 String.join(", ", names),
                                 suggestion.map(". Did you mean %s?"::formatted).orElse("")));
         return Optional.empty();

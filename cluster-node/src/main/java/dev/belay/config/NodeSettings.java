@@ -56,11 +56,11 @@ public final class NodeSettings {
      * has no configuration file yet.
      */
     public static NodeSettings unconfigured() {
-        return new NodeSettings(ConfigFile.unconfigured());
+        return new NodeSettings(ConfigFile.standaloneDefaults());
     }
 
     public NodeDirectory nodeDirectory() {
-        return file.nodes();
+        return file.nodeDirectory();
     }
 
     /**
@@ -104,7 +104,7 @@ public final class NodeSettings {
         }
     }
 
-    public int memoryMiB() {
+    public int vmMemoryCapacityMiB() {
         int configured = config.getInt("belay.server.memory-mib");
         if (configured > 0) {
             return configured;
@@ -112,14 +112,14 @@ public final class NodeSettings {
         var os =
                 (com.sun.management.OperatingSystemMXBean)
                         ManagementFactory.getOperatingSystemMXBean();
-        long physicalMiB = os.getTotalMemorySize() / MIB;
+        long osMemoryMiB = os.getTotalMemorySize() / MIB;
         // On Xen, the OS reports only the memory of the control domain (dom0). If that is less than
         // half of the host's memory, assume that dom0_mem limits it, so guests get the remainder.
         // Otherwise dom0 gives up memory on demand, so guests can use all of it.
         long usableMiB =
-                XenHost.memoryMiB()
-                        .map(hostMiB -> physicalMiB < hostMiB / 2 ? hostMiB - physicalMiB : hostMiB)
-                        .orElse(physicalMiB);
+                XenHost.totalMemoryMiB()
+                        .map(hostMiB -> osMemoryMiB < hostMiB / 2 ? hostMiB - osMemoryMiB : hostMiB)
+                        .orElse(osMemoryMiB);
         return (int) Math.max(0, usableMiB - 1024);
     }
 
@@ -163,7 +163,7 @@ public final class NodeSettings {
      * Returns how long a server may be unresponsive before its fence agent is called, or empty if
      * this timeout is disabled.
      */
-    public Optional<Duration> fenceAfterSilence() {
+    public Optional<Duration> silenceBeforeFencing() {
         return file.optionalDuration("belay.fencing.after-silence");
     }
 
@@ -206,7 +206,7 @@ public final class NodeSettings {
         return duration("mirror.silence");
     }
 
-    public CheckpointDelayPolicy.Bounds checkpointBounds() {
+    public CheckpointDelayPolicy.Bounds checkpointDelayBounds() {
         return new CheckpointDelayPolicy.Bounds(
                 duration("lockstep.checkpoint-delay-min"),
                 duration("lockstep.checkpoint-delay-max"));
@@ -241,12 +241,12 @@ public final class NodeSettings {
                 disksDir(),
                 self().name().value(),
                 HostAddress.withoutBrackets(self().address()),
-                livenessPorts().replicas(),
+                livenessPorts().watchdogs(),
                 duration("lease.kill-budget"),
                 QemuSettings.DEFAULT_TIMEOUT,
                 PairSettings.of(
                         duration("lockstep.checkpoint-delay"),
-                        checkpointBounds(),
+                        checkpointDelayBounds(),
                         duration("lockstep.latency-budget"),
                         mirrorHeartbeatTimeout(),
                         preflightCacheDir()),
@@ -287,7 +287,7 @@ public final class NodeSettings {
         return MailAccount.of(config);
     }
 
-    public Endpoint endpoint() {
+    public Endpoint httpEndpoint() {
         return file.endpoint();
     }
 

@@ -60,15 +60,15 @@ record SettingConstraints(Config config, ConfigErrors errors) {
 
     private void checkDisksDir() {
         var key = "belay.node.disks-dir";
-        var configured = config.getString(key);
-        if (configured.isEmpty()) {
+        var configuredPath = config.getString(key);
+        if (configuredPath.isEmpty()) {
             return;
         }
-        var disksDir = Path.of(configured);
+        var disksDir = Path.of(configuredPath);
         var dataDir = Path.of(config.getString("belay.node.data-dir")).toAbsolutePath().normalize();
         if (!disksDir.isAbsolute()) {
             errors.add(
-                    config, key, "must be an absolute path, not " + ConfigErrors.quote(configured));
+                    config, key, "must be an absolute path, not " + ConfigErrors.quote(configuredPath));
         } else if (dataDir.startsWith(disksDir.normalize())) {
             errors.add(
                     config,
@@ -170,7 +170,7 @@ record SettingConstraints(Config config, ConfigErrors errors) {
 
     private Duration validatedDuration(String key) {
         KnownKeys.typeOf(key.substring("belay.".length()))
-                .flatMap(type -> type.validate(config.getString(key)))
+                .flatMap(type -> type.findError(config.getString(key)))
                 .ifPresent(error -> {
                     throw new ConfigException.BadValue(key, error);
                 });

@@ -16,7 +16,7 @@ interface SettingType {
      * @param text the value as written in the file, without quotes
      * @return an error message to print after the setting's name, or empty if the value is valid
      */
-    Optional<String> validate(String text);
+    Optional<String> findError(String text);
 
     static SettingType any() {
         return _ -> Optional.empty();
@@ -43,7 +43,7 @@ interface SettingType {
                                                 ConfigErrors.quote(text)));
     }
 
-    static SettingType httpUrl() {
+    static SettingType httpUrlOrEmpty() {
         return text ->
                 text.isEmpty() || text.matches("https?://[^\\s/?#]+([/?#]\\S*)?")
                         ? Optional.empty()
@@ -79,8 +79,8 @@ interface SettingType {
      * Rejects a known QEMU value that contains uppercase letters, because QEMU is case-sensitive.
      * The regex defines the known values. All other values are accepted.
      */
-    static SettingType lowerCaseIfMatches(String regex) {
-        var knownValues = Pattern.compile(regex, Pattern.CASE_INSENSITIVE);
+    static SettingType requiringLowerCaseFor(String knownValuesRegex) {
+        var knownValues = Pattern.compile(knownValuesRegex, Pattern.CASE_INSENSITIVE);
         return text -> {
             var lowerCase = text.toLowerCase(Locale.ROOT);
             return knownValues.matcher(text).matches() && !text.equals(lowerCase)

@@ -40,7 +40,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
 
     @Override
     public List<Finding> run() {
-        return evaluate(readView(), SpanningTree::timeUntilForwarding);
+        return evaluateBridges(readView(), SpanningTree::timeUntilForwarding);
     }
 
     private BridgeView readView() {
@@ -60,7 +60,7 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
     /** Returns the bridges with at least one NIC through which clients may be reachable. */
     Set<String> clientFacingBridges() {
         var view = readView();
-        return view.bridges().stream()
+        return view.bridgeNames().stream()
                 .filter(name ->
                         view.link(name)
                                 .filter(bridge -> !view.uplinkCandidates(bridge).isEmpty())
@@ -71,18 +71,18 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
     /**
      * Evaluates all bridges except those that Belay created.
      *
-     * @param forwardingDelay returns how long STP blocks a new port on the named bridge
+     * @param forwardingDelayOf returns how long STP blocks a new port on the named bridge
      */
-    static List<Finding> evaluate(BridgeView view, Function<String, Duration> forwardingDelay) {
+    static List<Finding> evaluateBridges(BridgeView view, Function<String, Duration> forwardingDelayOf) {
         var bridges =
-                view.bridges().stream()
+                view.bridgeNames().stream()
                         .filter(name -> !TapNames.isOwnedByBelay(name))
                         .sorted()
                         .flatMap(name -> view.link(name).stream())
                         .toList();
         if (bridges.isEmpty()) {
             return List.of(
-                    Finding.bad(
+                    Finding.broken(
                             SUBJECT,
                             "No bridge found, so VMs have no network.",
                             CREATE_BRIDGE_REMEDY));
@@ -92,14 +92,14 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
         var findings = new ArrayList<Finding>();
         for (var bridge : bridges) {
             if (!bridgesWithoutNic.contains(bridge)) {
-                findings.add(evaluateBridge(view, bridge, forwardingDelay.apply(bridge.name())));
+                findings.add(evaluateBridge(view, bridge, forwardingDelayOf.apply(bridge.name())));
             }
         }
         if (!bridgesWithoutNic.isEmpty()) {
             var bridgeNames = bridgesWithoutNic.stream().map(Link::name).collect(joining(", "));
             findings.add(
                     findings.isEmpty()
-                            ? Finding.bad(
+                            ? Finding.broken(
                                     SUBJECT,
                                     "No NIC is attached to %s, so clients cannot reach any VM."
                                             .formatted(bridgeNames),
@@ -115,14 +115,14 @@ record BridgeCheck(TapNames tapNames, Map<String, String> uplinks) implements Ch
         var subject = SUBJECT + " " + bridge.name();
         var uplink = view.uplink(bridge.name());
         if (uplink.health() == Health.FAILED) {
-            return Finding.bad(
+            return Finding.broken(
                     subject,
                     "Clients cannot reach VMs through this bridge: %s.".formatted(uplink.reason()),
                     "Check the cable and bring the NIC up: ip link set %s up"
                             .formatted(view.uplinkCandidates(bridge).getFirst().name()));
         }
         if (bridge.spanningTree()) {
-            return Finding.poor(
+            return Finding.degraded(
                     subject,
                     "STP is enabled, so a VM is unreachable for %d s after it starts on, migrates to or fails over to this server."
                             .formatted(forwardingDelay.toSeconds()),

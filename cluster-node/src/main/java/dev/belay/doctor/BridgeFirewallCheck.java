@@ -26,26 +26,26 @@ record BridgeFirewallCheck(Supplier<Set<String>> bridges) implements Check {
         if (!ServerFirewall.filtersBridgedTraffic()) {
             return List.of();
         }
-        var rules = ServerFirewall.listRuleset();
-        return rules.isSuccess()
-                ? evaluate(rules.output(), bridges.get())
+        var listing = ServerFirewall.listRuleset();
+        return listing.isSuccess()
+                ? evaluateRules(listing.output(), bridges.get())
                 : List.of(
                         Finding.unknown(
                                 SUBJECT,
                                 "The firewall filters VM traffic, but its rules cannot be listed: %s."
-                                        .formatted(rules.errorMessage()),
+                                        .formatted(listing.errorMessage()),
                                 "Run as root."));
     }
 
     /** Returns a finding for each nftables table that drops traffic on the bridges. */
-    static List<Finding> evaluate(String rules, Set<String> bridges) {
+    static List<Finding> evaluateRules(String rules, Set<String> bridges) {
         return ForwardRules.findBlockingTables(rules, bridges).stream()
                 .map(BridgeFirewallCheck::droppedTrafficFinding)
                 .toList();
     }
 
     private static Finding droppedTrafficFinding(String table) {
-        return Finding.bad(
+        return Finding.broken(
                 SUBJECT,
                 "The firewall drops bridged traffic (table %s in nft list ruleset), so clients cannot reach VMs on this server."
                         .formatted(table),

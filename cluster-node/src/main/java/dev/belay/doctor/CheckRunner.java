@@ -39,7 +39,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
             for (var check : checks) {
                 results.put(check, CompletableFuture.supplyAsync(() -> runSafely(check), executor));
             }
-            await(results, progressListener);
+            awaitResults(results, progressListener);
             var timedOut = pendingChecks(results);
             var findings = new ArrayList<Finding>();
             results.forEach((check, result) -> {
@@ -62,7 +62,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
         }
     }
 
-    private void await(
+    private void awaitResults(
             LinkedHashMap<Check, CompletableFuture<List<Finding>>> results,
             Consumer<List<String>> progressListener)
             throws InterruptedException {

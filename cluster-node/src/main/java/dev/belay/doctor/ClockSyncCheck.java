@@ -42,7 +42,7 @@ final class ClockSyncCheck implements Check {
             return Finding.good(SUBJECT, "Synchronized with NTP.");
         }
         return timedatectlOutput.equals("no") || chronyOutput.contains("Not synchronised")
-                ? Finding.poor(
+                ? Finding.degraded(
                         SUBJECT,
                         "Not synchronized, so timestamps in reports may be inconsistent. VMs are not at risk.",
                         REMEDY)

@@ -28,7 +28,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
     public List<Finding> run() {
         if (!settings.confinement().enabled()) {
             return List.of(
-                    Finding.poor(
+                    Finding.degraded(
                             SUBJECT,
                             "VMs run unconfined, as root, because belay.qemu.confine is off.",
                             "Remove that setting."));
@@ -44,7 +44,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
 
     static Finding evaluate(Optional<String> problem, List<String> unconfinedVms) {
         if (problem.isPresent()) {
-            return Finding.poor(
+            return Finding.degraded(
                     SUBJECT,
                     "VMs run unconfined, as root: %s.".formatted(problem.get()),
                     problem.get().contains("missing capabilities")
@@ -55,7 +55,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
                 ? Finding.good(
                         SUBJECT,
                         "QEMU and the storage daemon can run unprivileged and sandboxed, and none is running as root.")
-                : Finding.poor(
+                : Finding.degraded(
                         SUBJECT,
                         "These VMs or their mirrors were started unconfined and still run as root: %s."
                                 .formatted(String.join(", ", unconfinedVms)),
@@ -75,7 +75,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
     }
 
     private static boolean runsUnconfined(ReplicaFiles files, Role role) {
-        return !files.grants(role).isConfined()
+        return !files.accessGrants(role).isConfined()
                 && WatchdogStatus.read(files.watchdogStatus(role))
                         .filter(status ->
                                 new ProcessId(status.childPid(), status.childStartTicks())

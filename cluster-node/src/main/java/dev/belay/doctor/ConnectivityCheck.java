@@ -103,13 +103,13 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
     static Finding evaluate(Node node, Map<Integer, PortStatus> statuses, int replicaLivenessPort) {
         var subject = "node " + node.name();
         if (statuses.containsValue(PortStatus.UNRESOLVED)) {
-            return Finding.bad(
+            return Finding.broken(
                     subject,
                     "Cannot resolve host name %s.".formatted(node.address()),
                     "Use the node's IP address in belay.cluster.nodes.");
         }
         if (statuses.containsValue(PortStatus.LOOPBACK)) {
-            return Finding.bad(
+            return Finding.broken(
                     subject,
                     "Host name %s resolves to a loopback address on this machine."
                             .formatted(node.address()),
@@ -117,7 +117,7 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
         }
         var unresponsivePorts = portsWithStatus(PortStatus.NO_RESPONSE, statuses);
         if (unresponsivePorts.size() == statuses.size()) {
-            return Finding.bad(
+            return Finding.broken(
                     subject,
                     "No response from %s. The machine is off or disconnected, or a firewall is dropping all traffic."
                             .formatted(node.address()),
@@ -126,10 +126,10 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                             + ").");
         }
         if (!unresponsivePorts.isEmpty()) {
-            return Finding.bad(
+            return Finding.broken(
                     subject,
                     "A firewall is dropping traffic to %s, port %s."
-                            .formatted(node.address(), join(unresponsivePorts)),
+                            .formatted(node.address(), formatPorts(unresponsivePorts)),
                     "Allow TCP between all nodes (see " + Manual.pagePath("networking.md") + ").");
         }
         var refusedPorts =
@@ -143,12 +143,12 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                         .anyMatch(entry ->
                                 entry.getKey() != replicaLivenessPort
                                         && entry.getValue() == PortStatus.OPEN)
-                ? Finding.bad(
+                ? Finding.broken(
                         subject,
                         "Running, but refusing connections on port %s."
-                                .formatted(join(refusedPorts)),
+                                .formatted(formatPorts(refusedPorts)),
                         "Unless the node has just started, a firewall is the cause. Allow TCP between all nodes.")
-                : Finding.poor(
+                : Finding.degraded(
                         subject,
                         "The machine is reachable, but the node is not running.",
                         "On that machine, run: systemctl start belay-node. If the node is already running, a firewall is rejecting connections; allow TCP between all nodes.");
@@ -162,7 +162,7 @@ record ConnectivityCheck(List<Node> otherNodes, Ports ports) implements Check {
                 .toList();
     }
 
-    private static String join(List<Integer> ports) {
+    private static String formatPorts(List<Integer> ports) {
         return ports.stream().map(port -> Integer.toString(port)).collect(joining(", "));
     }
 }

@@ -51,7 +51,7 @@ final class DiskCheck implements Check {
 
     @Override
     public Finding timeoutFinding() {
-        return Finding.bad(
+        return Finding.broken(
                 SUBJECT,
                 "A small write to %s timed out. The disk is hung or extremely slow."
                         .formatted(
@@ -93,7 +93,7 @@ final class DiskCheck implements Check {
      * meantime.
      */
     static Finding notMountedFinding(Path directory, Path mount) {
-        return Finding.bad(
+        return Finding.broken(
                 SUBJECT + " " + directory,
                 "%s is listed in /etc/fstab but not mounted, so the node and VM data stored there is unavailable."
                         .formatted(mount),
@@ -107,7 +107,7 @@ final class DiskCheck implements Check {
     }
 
     static Finding sameDiskFinding(Path disksDir) {
-        return Finding.poor(
+        return Finding.degraded(
                 SUBJECT + " " + disksDir,
                 "belay.node.disks-dir is set, but is on the same disk as the cluster log.",
                 "Mount the disk intended for this directory.");
@@ -153,7 +153,7 @@ final class DiskCheck implements Check {
     static Finding evaluate(Measurement measurement, boolean isRoot) {
         var subject = SUBJECT + " " + measurement.directory();
         if (measurement.freeBytes() < MIN_FREE_BYTES) {
-            return Finding.bad(
+            return Finding.broken(
                     subject,
                     "The disk is full (%d MiB free).".formatted(measurement.freeBytes() >> 20),
                     "Free up space, or set %s to another directory."
@@ -161,7 +161,7 @@ final class DiskCheck implements Check {
         }
         if (measurement.writeLatency().isEmpty()) {
             return isRoot
-                    ? Finding.bad(
+                    ? Finding.broken(
                             subject,
                             "The directory is not writable.",
                             "Mount the disk read-write, or set %s to another directory."
@@ -182,7 +182,7 @@ final class DiskCheck implements Check {
                     "Put %s on a lightly loaded SSD.".formatted(measurement.settingKey()));
         }
         return measurement.freeBytes() < RECOMMENDED_FREE_BYTES
-                ? Finding.poor(
+                ? Finding.degraded(
                         subject,
                         "Only %d MiB free.".formatted(measurement.freeBytes() >> 20),
                         "Free up space before storing VM disks here.")

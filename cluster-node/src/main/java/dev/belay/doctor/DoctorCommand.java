@@ -100,11 +100,11 @@ public final class DoctorCommand implements Callable<Integer> {
         if (context.isServer()) {
             checks.add(new ProcessPrivileges.PrivilegeCheck());
             checks.add(new KernelVersionCheck());
-            checks.add(new VirtualizationCheck(context.qemu(), settings.settingThatRequiresKvm()));
-            checks.add(new ConfinementCheck(context.qemu()));
+            checks.add(new VirtualizationCheck(context.qemuSettings(), settings.settingThatRequiresKvm()));
+            checks.add(new ConfinementCheck(context.qemuSettings()));
             checks.add(new TunDeviceCheck());
-            checks.add(new LibvirtCheck(context.qemu().serverName()));
-            var installation = new QemuInstallation(context.qemu());
+            checks.add(new LibvirtCheck(context.qemuSettings().serverName()));
+            var installation = new QemuInstallation(context.qemuSettings());
             checks.add(
                     new RequiredProgramsCheck(
                             installation,
@@ -114,10 +114,10 @@ public final class DoctorCommand implements Callable<Integer> {
                                             .get()
                                             .map(node -> node.path("qemu").textValue())));
             checks.add(new LockstepCheck(installation, localNodeStatus));
-            var bridgeCheck = new BridgeCheck(TapNames.of(context.qemu()), settings.uplinks());
+            var bridgeCheck = new BridgeCheck(TapNames.of(context.qemuSettings()), settings.uplinks());
             checks.add(bridgeCheck);
             checks.add(new BridgeFirewallCheck(bridgeCheck::clientFacingBridges));
-            checks.add(new MemoryCheck(context.memoryMiB()));
+            checks.add(new MemoryCheck(context.vmMemoryCapacityMiB()));
             checks.add(new TestedVersionsCheck(Optional.of(installation)));
         } else {
             checks.add(new TestedVersionsCheck(Optional.empty()));
@@ -144,17 +144,17 @@ public final class DoctorCommand implements Callable<Integer> {
                         .toList();
         checks.add(new ConnectivityCheck(otherNodes, context.ports()));
         checks.add(new MtuCheck(otherNodes, context.ports().cluster()));
-        var agents = new TreeMap<String, FenceAgentSettings>();
+        var fenceAgents = new TreeMap<String, FenceAgentSettings>();
         settings.fenceAgents()
                 .agents()
                 .forEach((server, agent) -> {
                     if (!server.equals(self.name())) {
-                        agents.put(server.value(), agent);
+                        fenceAgents.put(server.value(), agent);
                     }
                 });
         checks.add(
                 new FencingCheck(
-                        agents, new FenceAgentReport(settings.dataDir()), isLocalNodeRunning));
+                        fenceAgents, new FenceAgentReport(settings.dataDir()), isLocalNodeRunning));
     }
 
     /** Reports the findings that were collected while the configuration was read. */

@@ -21,8 +21,8 @@ import java.util.List;
  */
 record DoctorContext(
         NodeSettings settings,
-        QemuSettings qemu,
-        int memoryMiB,
+        QemuSettings qemuSettings,
+        int vmMemoryCapacityMiB,
         Ports ports,
         URI apiUri,
         boolean isConfigured,
@@ -58,9 +58,9 @@ record DoctorContext(
     /**
      * Reads the configuration. Uses the defaults if the file is missing, unreadable or invalid.
      *
-     * @param isExplicit whether the user specified the file on the command line
+     * @param isUserSpecified whether the user specified the file on the command line
      */
-    static DoctorContext read(Path file, boolean isExplicit) {
+    static DoctorContext read(Path file, boolean isUserSpecified) {
         if (Files.notExists(file)) {
             var description =
                     "%s does not exist, so only the general server requirements are checked."
@@ -70,8 +70,8 @@ record DoctorContext(
                             + Manual.pagePath("install.md")
                             + ", then try again.";
             return withDefaults(
-                    isExplicit
-                            ? Finding.bad(SUBJECT, description, "Specify an existing file.")
+                    isUserSpecified
+                            ? Finding.broken(SUBJECT, description, "Specify an existing file.")
                             : Finding.unknown(SUBJECT, description, remedy));
         }
         if (!Files.isReadable(file)) {
@@ -94,7 +94,7 @@ record DoctorContext(
         var configFindings = new ArrayList<Finding>();
         for (var error : errors) {
             configFindings.add(
-                    Finding.bad(
+                    Finding.broken(
                             SUBJECT,
                             "Error in %s, %s%s"
                                     .formatted(file, error, error.endsWith("?") ? "" : "."),
@@ -114,7 +114,7 @@ record DoctorContext(
                 .unknownServers()
                 .forEach(name ->
                         configFindings.add(
-                                Finding.poor(
+                                Finding.degraded(
                                         SUBJECT,
                                         "belay.fencing.agents has an entry for unknown node %s."
                                                 .formatted(name),
@@ -132,10 +132,10 @@ record DoctorContext(
         return new DoctorContext(
                 settings,
                 settings.qemu(),
-                settings.memoryMiB(),
+                settings.vmMemoryCapacityMiB(),
                 ports,
                 localApiUri(
-                        settings.endpoint().scheme(), settings.endpoint().address(), ports.http()),
+                        settings.httpEndpoint().scheme(), settings.httpEndpoint().address(), ports.http()),
                 isConfigured,
                 List.copyOf(configFindings));
     }

@@ -91,7 +91,7 @@ final class FencingCheck implements Check {
                 serversWithWorkingAgent.add(server);
             } else {
                 findings.add(
-                        Finding.poor(
+                        Finding.degraded(
                                 SUBJECT + " of " + server,
                                 "The fence agent does not work from this node: %s."
                                         .formatted(error),

@@ -42,11 +42,11 @@ record Finding(String subject, Verdict verdict, String description, String remed
         return new Finding(subject, Verdict.UNKNOWN, description, remedy);
     }
 
-    static Finding poor(String subject, String description, String remedy) {
+    static Finding degraded(String subject, String description, String remedy) {
         return new Finding(subject, Verdict.POOR, description, remedy);
     }
 
-    static Finding bad(String subject, String description, String remedy) {
+    static Finding broken(String subject, String description, String remedy) {
         return new Finding(subject, Verdict.BAD, description, remedy);
     }
 

@@ -38,10 +38,10 @@ final class HardwareHealthCheck implements Check {
 
     @Override
     public List<Finding> run() {
-        return evaluate(sensors.stream().flatMap(sensor -> sensor.poll().stream()).toList());
+        return toFindings(sensors.stream().flatMap(sensor -> sensor.poll().stream()).toList());
     }
 
-    static List<Finding> evaluate(List<Component> components) {
+    static List<Finding> toFindings(List<Component> components) {
         var findings = new ArrayList<Finding>();
         components.stream()
                 .filter(Component::isUnhealthy)

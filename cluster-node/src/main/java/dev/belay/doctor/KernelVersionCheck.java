@@ -39,13 +39,13 @@ final class KernelVersionCheck implements Check {
                 Integer.parseInt(matcher.group(1)) * 100
                         + Math.min(99, Integer.parseInt(matcher.group(2)));
         if (version < MIN_VERSION) {
-            return Finding.bad(
+            return Finding.broken(
                     SUBJECT,
                     "Linux %s is too old. VMs require at least 4.5.".formatted(release),
                     "Upgrade to Linux 6.1 or newer.");
         }
         return version < RECOMMENDED_VERSION
-                ? Finding.poor(
+                ? Finding.degraded(
                         SUBJECT,
                         "On Linux %s, clients wait longer when the secondary of a lockstep VM takes over."
                                 .formatted(release),

@@ -31,13 +31,13 @@ record LibvirtCheck(String server) implements Check {
                     Finding.good(
                             subject(),
                             "libvirt %s is responding; %d of its VMs are adopted."
-                                    .formatted(virsh.checkVersion(false), adoptedVms.size())));
+                                    .formatted(virsh.requireSupportedVersion(false), adoptedVms.size())));
         } catch (HypervisorException e) {
-            return List.of(unusableFinding(String.valueOf(e.getMessage())));
+            return List.of(cannotRunVmsFinding(String.valueOf(e.getMessage())));
         }
         if (!adoptedVms.isEmpty() && !new LibvirtHook(virsh).isInstalled()) {
             findings.add(
-                    Finding.bad(
+                    Finding.broken(
                             subject(),
                             new LibvirtHook(virsh).file()
                                     + " is missing or altered, so an adopted VM could be started twice.",
@@ -47,17 +47,17 @@ record LibvirtCheck(String server) implements Check {
             TrialStart.lastFailure(adoptedVm.uuid())
                     .ifPresent(reason ->
                             findings.add(
-                                    Finding.bad(
+                                    Finding.broken(
                                             subject(),
-                                            "This server cannot start " + adoptedVm.vm() + ".",
+                                            "This server cannot start " + adoptedVm.vmName() + ".",
                                             reason)));
             adoptedVm
                     .externalEditWarning(server)
                     .ifPresent(warning ->
                             findings.add(
-                                    Finding.poor(
+                                    Finding.degraded(
                                             subject(),
-                                            adoptedVm.vm() + " was edited in libvirt.",
+                                            adoptedVm.vmName() + " was edited in libvirt.",
                                             warning)));
         }
         return findings;
@@ -65,10 +65,10 @@ record LibvirtCheck(String server) implements Check {
 
     @Override
     public Finding timeoutFinding() {
-        return unusableFinding("libvirt is not responding. Restart it.");
+        return cannotRunVmsFinding("libvirt is not responding. Restart it.");
     }
 
-    private Finding unusableFinding(String reason) {
+    private Finding cannotRunVmsFinding(String reason) {
         return new Finding(
                 subject(),
                 DomainClaim.readAll().isEmpty() ? Finding.Verdict.POOR : Finding.Verdict.BAD,

@@ -22,7 +22,7 @@ final class LocalNodeCheck implements Check {
         record NotRunning() implements QueryResult {}
 
         /** The request failed, or the response is not JSON. */
-        record InvalidResponse(String reason) implements QueryResult {}
+        record Failure(String reason) implements QueryResult {}
 
         /** The API requires a token or a trusted certificate. */
         record CredentialsRequired() implements QueryResult {}
@@ -63,17 +63,17 @@ final class LocalNodeCheck implements Check {
 
     @Override
     public List<Finding> run() {
-        return evaluate(cachedQuery());
+        return evaluate(queryOnce());
     }
 
     /** Returns true unless the connection to the node's API was refused. */
     boolean isRunning() {
-        return !(cachedQuery() instanceof QueryResult.NotRunning);
+        return !(queryOnce() instanceof QueryResult.NotRunning);
     }
 
     /** Returns the local node's entry in the API's node list, if the query succeeded. */
     Optional<JsonNode> nodeStatus() {
-        return cachedQuery() instanceof QueryResult.Success success
+        return queryOnce() instanceof QueryResult.Success success
                 ? success.nodes()
                         .valueStream()
                         .filter(node -> node.path("name").asText().equals(nodeName))
@@ -82,7 +82,7 @@ final class LocalNodeCheck implements Check {
     }
 
     /** Queries the node only once, because several checks use the result. */
-    private synchronized QueryResult cachedQuery() {
+    private synchronized QueryResult queryOnce() {
         var result = cachedResult;
         if (result == null) {
             result = query();
@@ -103,15 +103,15 @@ final class LocalNodeCheck implements Check {
             }
             var readiness = client.get(apiUri.resolve("health/ready"));
             return readiness.isMalformed() || nodes.isMalformed()
-                    ? new QueryResult.InvalidResponse("the response is not JSON")
+                    ? new QueryResult.Failure("the response is not JSON")
                     : new QueryResult.Success(readiness.body(), nodes.body());
         } catch (ConnectException _) {
             return new QueryResult.NotRunning();
         } catch (IOException e) {
-            return new QueryResult.InvalidResponse(String.valueOf(e.getMessage()));
+            return new QueryResult.Failure(String.valueOf(e.getMessage()));
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            return new QueryResult.InvalidResponse("the request timed out");
+            return new QueryResult.Failure("the request timed out");
         }
     }
 
@@ -129,12 +129,12 @@ final class LocalNodeCheck implements Check {
                                     SUBJECT,
                                     "Not checked, because the API requires a token or a trusted certificate.",
                                     "Check it manually: belay server list --api <url> --token-file <file> --ca-file <file>"));
-            case QueryResult.InvalidResponse invalid ->
+            case QueryResult.Failure failure ->
                     List.of(
-                            Finding.bad(
+                            Finding.broken(
                                     SUBJECT,
                                     "No valid response from the API: %s."
-                                            .formatted(invalid.reason()),
+                                            .formatted(failure.reason()),
                                     "Check the log: journalctl -u belay-node"));
             case QueryResult.Success success -> evaluate(success);
         };
@@ -153,7 +153,7 @@ final class LocalNodeCheck implements Check {
 
     private static Finding readinessFinding(JsonNode readiness) {
         if (!readiness.path("ready").asBoolean()) {
-            return Finding.bad(
+            return Finding.broken(
                     SUBJECT,
                     "Running, but not ready: %s."
                             .formatted(readiness.path("why").asText("no reason given")),
@@ -162,7 +162,7 @@ final class LocalNodeCheck implements Check {
         var failoverDisabledReason = readiness.path("disarmed").textValue();
         return failoverDisabledReason == null
                 ? Finding.good(SUBJECT, "Running and ready.")
-                : Finding.poor(
+                : Finding.degraded(
                         SUBJECT,
                         "Running, but VMs will not fail over: %s."
                                 .formatted(failoverDisabledReason),
@@ -171,7 +171,7 @@ final class LocalNodeCheck implements Check {
 
     private static Finding clockSkewFinding(JsonNode node) {
         long aheadSeconds = node.path("clockAheadSeconds").asLong();
-        return Finding.poor(
+        return Finding.degraded(
                 "clock of " + node.path("name").asText(),
                 "%d s %s this machine's clock."
                         .formatted(

@@ -76,7 +76,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
                             requiredPorts(context),
                             result.output()
                                     .lines()
-                                    .flatMap(line -> parseLine(line).stream())
+                                    .flatMap(line -> parseSsLine(line).stream())
                                     .toList(),
                             ProcessPrivileges.current().isRoot()));
         }
@@ -104,7 +104,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
 
     private static Finding unassignedAddressFinding(String address) {
         var ip = resolve(address);
-        return Finding.bad(
+        return Finding.broken(
                 "address",
                 "This node's address, %s%s, is not assigned to any local NIC."
                         .formatted(
@@ -144,8 +144,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
         return required;
     }
 
-    private static List<OpenPort> parseLine(String line) {
-        return parseLine(line, pid -> ReplicaCleaner.readArguments(Path.of("/proc/" + pid)));
+    private static List<OpenPort> parseSsLine(String line) {
+        return parseSsLine(line, pid -> ReplicaCleaner.readArguments(Path.of("/proc/" + pid)));
     }
 
     /**
@@ -164,7 +164,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
     }
 
     /** Parses a line of {@code ss -Hltunp}. Returns an empty list if the line does not match. */
-    static List<OpenPort> parseLine(String line, ProcessTable processes) {
+    static List<OpenPort> parseSsLine(String line, ProcessTable processes) {
         var columns = SS_LINE.matcher(line);
         if (!columns.matches()) {
             return List.of();
@@ -194,18 +194,18 @@ record LocalPortCheck(DoctorContext context) implements Check {
     }
 
     static List<Finding> evaluate(
-            List<RequiredPort> required, List<OpenPort> openPorts, boolean isRoot) {
+            List<RequiredPort> requiredPorts, List<OpenPort> openPorts, boolean isRoot) {
         var findings = new ArrayList<Finding>();
         boolean isAnyPortUsedByBelay = false;
-        for (var port : required) {
+        for (var requiredPort : requiredPorts) {
             for (var conflict :
-                    openPorts.stream().filter(openPort -> openPort.conflictsWith(port)).toList()) {
+                    openPorts.stream().filter(openPort -> openPort.conflictsWith(requiredPort)).toList()) {
                 if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
                     isAnyPortUsedByBelay = true;
-                } else if (!conflict.owners().isEmpty() || !port.protocol().equals("udp")) {
+                } else if (!conflict.owners().isEmpty() || !requiredPort.protocol().equals("udp")) {
                     // UDP ports without an owning process are skipped. Belay's tunnels use such
                     // ports, which the kernel owns.
-                    findings.add(portInUseFinding(port, conflict.owners(), isRoot));
+                    findings.add(portInUseFinding(requiredPort, conflict.owners(), isRoot));
                 }
             }
         }
@@ -214,7 +214,7 @@ record LocalPortCheck(DoctorContext context) implements Check {
             return findings.stream().distinct().toList();
         }
         var portList =
-                required.stream().map(port -> Integer.toString(port.port())).collect(joining(", "));
+                requiredPorts.stream().map(requiredPort -> Integer.toString(requiredPort.port())).collect(joining(", "));
         return List.of(
                 Finding.good(
                         SUBJECT,
@@ -224,15 +224,15 @@ record LocalPortCheck(DoctorContext context) implements Check {
                                 .formatted(portList)));
     }
 
-    private static Finding portInUseFinding(RequiredPort port, List<Owner> owners, boolean isRoot) {
-        var subject = "port " + port.port();
+    private static Finding portInUseFinding(RequiredPort requiredPort, List<Owner> owners, boolean isRoot) {
+        var subject = "port " + requiredPort.port();
         if (owners.isEmpty() && !isRoot) {
             return Finding.unknown(
                     subject,
                     "In use by a process that you do not have permission to see.",
                     "Run as root.");
         }
-        return Finding.bad(
+        return Finding.broken(
                 subject,
                 owners.isEmpty()
                         ? "In use by an unknown process, possibly in a container."
@@ -240,8 +240,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
                                 .formatted(owners.getFirst().name(), owners.getFirst().pid()),
                 "Stop that process, or set %s to another port%s."
                         .formatted(
-                                port.settingKey(),
-                                port.settingKey().startsWith("belay.http")
+                                requiredPort.settingKey(),
+                                requiredPort.settingKey().startsWith("belay.http")
                                         ? ""
                                         : " (the same on all nodes)"));
     }

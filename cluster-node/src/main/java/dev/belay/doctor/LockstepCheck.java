@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  *
  * @param localNodeStatus supplies the local node's status from the API, if the node is running
  */
-record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>> localNodeStatus)
+record LockstepCheck(QemuInstallation qemuInstallation, Supplier<Optional<JsonNode>> localNodeStatus)
         implements Check {
     private static final String SUBJECT = "lockstep";
 
@@ -33,7 +33,7 @@ record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>>
 
     private boolean hasPassedSelfTest() {
         try {
-            return installation.isLockstepVerified();
+            return qemuInstallation.isLockstepVerified();
         } catch (HypervisorException _) {
             // QEMU is missing, which another check reports.
             return false;
@@ -49,8 +49,8 @@ record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>>
                         "Start the node and try again. The self-test runs within a minute.");
     }
 
-    static Finding evaluateNodeStatus(JsonNode node) {
-        var selfTestResult = node.path("lockstep");
+    static Finding evaluateNodeStatus(JsonNode status) {
+        var selfTestResult = status.path("lockstep");
         if (!selfTestResult.isBoolean()) {
             return Finding.unknown(
                     SUBJECT,
@@ -59,10 +59,10 @@ record LockstepCheck(QemuInstallation installation, Supplier<Optional<JsonNode>>
         }
         return selfTestResult.asBoolean()
                 ? Finding.good(SUBJECT, "This server can run VMs in lockstep.")
-                : Finding.poor(
+                : Finding.degraded(
                         SUBJECT,
                         "This server cannot run VMs in lockstep. The node reports: "
-                                + node.path("explanation").asText(),
+                                + status.path("explanation").asText(),
                         "Fix the reported problem. The self-test is retried every five minutes.");
     }
 }

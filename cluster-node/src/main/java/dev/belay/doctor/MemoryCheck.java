@@ -4,7 +4,7 @@ import java.lang.management.ManagementFactory;
 import java.util.List;
 
 /** Checks that the memory configured for VMs is sufficient and does not exceed physical memory. */
-record MemoryCheck(long vmMemoryMiB) implements Check {
+record MemoryCheck(long memoryForVmsMiB) implements Check {
     private static final String SUBJECT = "memory";
     private static final int MIB = 1024 * 1024;
 
@@ -20,24 +20,24 @@ record MemoryCheck(long vmMemoryMiB) implements Check {
         var os =
                 (com.sun.management.OperatingSystemMXBean)
                         ManagementFactory.getOperatingSystemMXBean();
-        return List.of(evaluate(os.getTotalMemorySize() / MIB, vmMemoryMiB));
+        return List.of(evaluate(os.getTotalMemorySize() / MIB, memoryForVmsMiB));
     }
 
-    static Finding evaluate(long totalMiB, long vmMemoryMiB) {
-        if (vmMemoryMiB > totalMiB) {
-            return Finding.bad(
+    static Finding evaluate(long totalMiB, long memoryForVmsMiB) {
+        if (memoryForVmsMiB > totalMiB) {
+            return Finding.broken(
                     SUBJECT,
                     "VMs may use %d MiB, but the machine has only %d MiB. The kernel's OOM killer would terminate some of them."
-                            .formatted(vmMemoryMiB, totalMiB),
+                            .formatted(memoryForVmsMiB, totalMiB),
                     "Lower or remove belay.server.memory-mib.");
         }
-        return vmMemoryMiB < SMALL_LINUX_GUEST_MIB
-                ? Finding.poor(
+        return memoryForVmsMiB < SMALL_LINUX_GUEST_MIB
+                ? Finding.degraded(
                         SUBJECT,
                         "%d MiB total, but only %d MiB for VMs. Most VMs need more."
-                                .formatted(totalMiB, vmMemoryMiB),
+                                .formatted(totalMiB, memoryForVmsMiB),
                         "Add memory, or use this machine as a witness.")
                 : Finding.good(
-                        SUBJECT, "%d MiB total, %d MiB for VMs.".formatted(totalMiB, vmMemoryMiB));
+                        SUBJECT, "%d MiB total, %d MiB for VMs.".formatted(totalMiB, memoryForVmsMiB));
     }
 }

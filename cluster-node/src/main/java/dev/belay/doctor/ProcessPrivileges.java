@@ -70,7 +70,7 @@ record ProcessPrivileges(long uid, long capabilities) {
 
     Finding evaluate() {
         if (!isRoot()) {
-            return Finding.bad(
+            return Finding.broken(
                     "rights",
                     "Not running as root. Some checks are limited, and a node started by this user cannot run VMs.",
                     "Run as root: sudo belay doctor");
@@ -82,7 +82,7 @@ record ProcessPrivileges(long uid, long capabilities) {
                         .collect(joining(", "));
         return missing.isEmpty()
                 ? Finding.good("rights", "Running as root with all required capabilities.")
-                : Finding.bad(
+                : Finding.broken(
                         "rights",
                         "Running as root, but required capabilities are missing: %s."
                                 .formatted(missing),

@@ -16,7 +16,7 @@ import java.util.function.Supplier;
  *     running
  */
 record RequiredProgramsCheck(
-        QemuInstallation installation,
+        QemuInstallation qemuInstallation,
         boolean isQemuPathSet,
         Supplier<Optional<String>> runningQemuVersion)
         implements Check {
@@ -43,7 +43,7 @@ record RequiredProgramsCheck(
     public List<Finding> run() {
         boolean isRoot = ProcessPrivileges.current().isRoot();
         return evaluate(
-                installation.missingPrerequisites().stream()
+                qemuInstallation.missingPrerequisites().stream()
                         .filter(prerequisite ->
                                 isRoot || !ROOT_ONLY_COMPONENTS.contains(prerequisite.component()))
                         .toList(),
@@ -67,7 +67,7 @@ record RequiredProgramsCheck(
                 continue;
             }
             findings.add(
-                    Finding.bad(
+                    Finding.broken(
                             prerequisite.component(),
                             prerequisite.problem(),
                             isFetchedByLauncher

@@ -39,7 +39,7 @@ record TestedVersionsCheck(Optional<QemuInstallation> installation) implements C
     static List<Finding> evaluate(Optional<String> qemuVersion, Runtime.Version javaVersion) {
         var findings = new ArrayList<Finding>();
         qemuVersion
-                .filter(version -> !QemuVersions.isSameSeries(version, testedVersion("qemu")))
+                .filter(version -> !QemuVersions.isSameMinorVersion(version, testedVersion("qemu")))
                 .ifPresent(version ->
                         findings.add(untestedFinding("QEMU", version, testedVersion("qemu"))));
         if (javaVersion.feature() != Runtime.Version.parse(testedVersion("jdk")).feature()) {
@@ -49,7 +49,7 @@ record TestedVersionsCheck(Optional<QemuInstallation> installation) implements C
     }
 
     private static Finding untestedFinding(String program, String version, String testedVersion) {
-        return Finding.poor(
+        return Finding.degraded(
                 "versions",
                 "%s %s is untested. Belay is tested with %s."
                         .formatted(program, version, testedVersion),

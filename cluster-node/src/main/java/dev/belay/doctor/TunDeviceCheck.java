@@ -19,10 +19,10 @@ final class TunDeviceCheck implements Check {
         return List.of(evaluate(Files.exists(DEVICE)));
     }
 
-    static Finding evaluate(boolean exists) {
-        return exists
+    static Finding evaluate(boolean deviceExists) {
+        return deviceExists
                 ? Finding.good(SUBJECT, "/dev/net/tun is available for VM networking.")
-                : Finding.bad(
+                : Finding.broken(
                         SUBJECT,
                         "/dev/net/tun is missing, so VMs cannot have NICs.",
                         "Load the module: modprobe tun. In a container, pass the device through.");

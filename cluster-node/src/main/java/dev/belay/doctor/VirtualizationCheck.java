@@ -43,9 +43,9 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         return Stream.concat(
                         Stream.of(
                                 state.canOpenDevice()
-                                        ? bootTestGuest(state)
-                                        : evaluate(state, settingThatRequiresKvm)),
-                        warnIfNested(state.cpuFlags()).stream())
+                                        ? checkKvmWorks(state)
+                                        : evaluateDeviceAccess(state, settingThatRequiresKvm)),
+                        nestedVirtualizationWarning(state.cpuFlags()).stream())
                 .toList();
     }
 
@@ -54,9 +54,9 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         return true;
     }
 
-    private Finding bootTestGuest(KvmState state) {
+    private Finding checkKvmWorks(KvmState state) {
         if (!qemu.prefersKvm()) {
-            return Finding.poor(
+            return Finding.degraded(
                     SUBJECT,
                     "VMs run under emulation, which is many times slower, because belay.qemu.accel is %s."
                             .formatted(qemu.accel()),
@@ -64,9 +64,9 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         }
         return KvmCheck.of(qemu.qemuBinary())
                 .map(check ->
-                        check.findFailure()
+                        check.bootAndFindFailure()
                                 .map(reason -> brokenKvmFinding(reason, settingThatRequiresKvm))
-                                .orElseGet(() -> evaluate(state, settingThatRequiresKvm)))
+                                .orElseGet(() -> evaluateDeviceAccess(state, settingThatRequiresKvm)))
                 .orElse(
                         Finding.unknown(
                                 SUBJECT,
@@ -79,15 +79,15 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
                 "If this machine is a VM, enable nested virtualization on its host. Otherwise check dmesg for KVM errors.";
         return settingThatRequiresKvm
                 .map(setting ->
-                        Finding.bad(
+                        Finding.broken(
                                 SUBJECT,
                                 "%s, so VMs cannot run with %s.".formatted(reason, setting),
                                 remedy))
                 .orElse(
-                        Finding.poor(
+                        Finding.degraded(
                                 SUBJECT,
                                 reason
-                                        + (KvmCheck.isConclusive(reason)
+                                        + (KvmCheck.provesKvmIsBroken(reason)
                                                 ? ", so VMs run under emulation, which is many times slower."
                                                 : ", so VMs may fail to start."),
                                 remedy));
@@ -97,10 +97,10 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
      * Warns if this machine is itself a VM. Its host can pause it, and it cannot measure such a
      * pause.
      */
-    static Optional<Finding> warnIfNested(Set<String> cpuFlags) {
+    static Optional<Finding> nestedVirtualizationWarning(Set<String> cpuFlags) {
         return cpuFlags.contains(HYPERVISOR_FLAG)
                 ? Optional.of(
-                        Finding.poor(
+                        Finding.degraded(
                                 "machine",
                                 "This machine is itself a VM. If its host pauses it, for example for a memory snapshot, it is considered down and its VMs fail over.",
                                 "Never suspend this machine, and exclude memory from its snapshots."))
@@ -118,7 +118,7 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
         }
     }
 
-    static Finding evaluate(KvmState state, Optional<String> settingThatRequiresKvm) {
+    static Finding evaluateDeviceAccess(KvmState state, Optional<String> settingThatRequiresKvm) {
         if (state.canOpenDevice()) {
             return Finding.good(SUBJECT, "Hardware virtualization (KVM) is available.");
         }

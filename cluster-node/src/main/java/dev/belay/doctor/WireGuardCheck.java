@@ -29,29 +29,29 @@ record WireGuardCheck(String program) implements Check {
                                 "Run as root."));
     }
 
-    static Finding evaluate(WireGuard support) {
-        return switch (support.implementation()) {
+    static Finding evaluate(WireGuard wireGuard) {
+        return switch (wireGuard.implementation()) {
             case KERNEL ->
                     Finding.good(
                             SUBJECT,
                             "The kernel supports WireGuard for encrypting cluster traffic.");
             case PROGRAM ->
-                    Finding.poor(
+                    Finding.degraded(
                             SUBJECT,
                             "Encryption falls back to wireguard-go because %s. This takes several times as much CPU time for each mirrored disk write and each lockstep checkpoint."
-                                    .formatted(support.reason()),
+                                    .formatted(wireGuard.reason()),
                             "Use a kernel with WireGuard. Linux 5.6 and newer include the module.");
             case UNKNOWN ->
                     Finding.unknown(
                             SUBJECT,
-                            "The WireGuard probe failed: %s.".formatted(support.reason()),
+                            "The WireGuard probe failed: %s.".formatted(wireGuard.reason()),
                             "Run modprobe wireguard and try again.");
             case NONE ->
-                    Finding.poor(
+                    Finding.degraded(
                             SUBJECT,
                             "Cluster traffic cannot be encrypted because %s."
-                                    .formatted(support.reason()),
-                            support.remedy().orElse(""));
+                                    .formatted(wireGuard.reason()),
+                            wireGuard.remedy().orElse(""));
         };
     }
 }

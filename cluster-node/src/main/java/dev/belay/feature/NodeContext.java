@@ -23,7 +23,7 @@ import org.apache.pekko.actor.typed.ActorSystem;
  *
  * @param isCaughtUp whether this node has read all events that were committed before the node
  *     started
- * @param hypervisor empty on a witness (a node that only votes and runs no VMs)
+ * @param inspector empty on a witness (a node that only votes and runs no VMs)
  */
 public record NodeContext(
         NodeSettings settings,
@@ -36,7 +36,7 @@ public record NodeContext(
         NodeVersions versions,
         BooleanSupplier isCaughtUp,
         LivenessPort livenessPort,
-        Optional<ServerInspector> hypervisor,
+        Optional<ServerInspector> inspector,
         StatusSources statusSources,
         TaskRegistry tasks) {
     public ApiContext apiContext(Endpoint endpoint) {

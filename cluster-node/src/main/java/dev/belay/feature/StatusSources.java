@@ -30,7 +30,7 @@ public final class StatusSources {
         return concernSources.stream().flatMap(source -> source.get().stream()).toList();
     }
 
-    public Optional<NodeReport> report(ServerName node) {
+    public Optional<NodeReport> reportOf(ServerName node) {
         return reportLookup.apply(node);
     }
 }

@@ -19,14 +19,14 @@ public final class FenceAgentCheck {
     /** Belay ships this agent in its {@code docker} directory. */
     private static final String BUNDLED_AGENT = "fence-container";
 
-    private final FenceAgentMetadata metadata;
+    private final FenceAgentMetadata metadataCache;
 
     public FenceAgentCheck() {
         this(new FenceAgentMetadata());
     }
 
-    public FenceAgentCheck(FenceAgentMetadata metadata) {
-        this.metadata = metadata;
+    public FenceAgentCheck(FenceAgentMetadata metadataCache) {
+        this.metadataCache = metadataCache;
     }
 
     /**
@@ -55,13 +55,13 @@ public final class FenceAgentCheck {
                 if (!FenceAgentProgram.isStandard(program)) {
                     return Result.NOT_TESTED;
                 }
-                var descriptor = metadata.fetch(program, timeout);
-                var rejectionReason = metadata.cachedRejectionReason(program);
+                var agentMetadata = metadataCache.fetch(program, timeout);
+                var rejectionReason = metadataCache.cachedRejectionReason(program);
                 if (rejectionReason.isPresent()) {
                     return Result.failure(rejectionReason.get());
                 }
-                if (descriptor
-                        .filter(agentInfo -> agentInfo.actions().contains("status"))
+                if (agentMetadata
+                        .filter(info -> info.actions().contains("status"))
                         .isEmpty()) {
                     return Result.NOT_TESTED;
                 }

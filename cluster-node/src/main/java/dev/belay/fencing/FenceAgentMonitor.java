@@ -43,7 +43,7 @@ public final class FenceAgentMonitor implements AutoCloseable {
     private final FenceAgentLock lock;
     private final FenceAgentProgram agentProgram;
     private final Predicate<ServerName> isResponding;
-    private final FenceAgentReport report;
+    private final FenceAgentReport reportFile;
     private final PeriodicTask task;
 
     /** The latest error of each server's agent, or "" if the agent works. */
@@ -56,32 +56,32 @@ public final class FenceAgentMonitor implements AutoCloseable {
      * @param isResponding tests whether a server currently responds to this node
      */
     public FenceAgentMonitor(
-            NodeDirectory nodes,
+            NodeDirectory nodeDirectory,
             Map<ServerName, FenceAgentSettings> agents,
             FenceAgentCheck agentCheck,
             FenceAgentLock lock,
             FenceAgentProgram agentProgram,
             Predicate<ServerName> isResponding,
-            FenceAgentReport report) {
-        this.self = nodes.self();
+            FenceAgentReport reportFile) {
+        this.self = nodeDirectory.self();
         this.agents = Map.copyOf(agents);
         this.agentCheck = agentCheck;
         this.lock = lock;
         this.agentProgram = agentProgram;
         this.isResponding = isResponding;
-        this.report = report;
-        int nodeIndex = nodes.nodes().indexOf(nodes.selfNode());
+        this.reportFile = reportFile;
+        int nodeIndex = nodeDirectory.nodes().indexOf(nodeDirectory.selfNode());
         this.task =
                 new PeriodicTask(
                         "fence-agents",
                         "check the fence agents",
                         INITIAL_DELAY.plus(STAGGER_DELAY.multipliedBy(nodeIndex)),
-                        delayUntilSlot(nodeIndex, nodes.nodes().size()),
+                        delayUntilSlot(nodeIndex, nodeDirectory.nodes().size()),
                         this::checkAll);
     }
 
     public void start() {
-        report.delete();
+        reportFile.delete();
         if (!agents.isEmpty()) {
             task.start();
         }
@@ -115,7 +115,7 @@ public final class FenceAgentMonitor implements AutoCloseable {
                 }
             }
         }
-        report.write(errorsByServer);
+        reportFile.write(errorsByServer);
     }
 
     private void check(ServerName server, FenceAgentSettings agent) throws InterruptedException {

@@ -52,7 +52,7 @@ public final class FenceAgentProgram implements FenceAgent {
     }
 
     @Override
-    public boolean handles(ServerName server) {
+    public boolean isConfiguredFor(ServerName server) {
         return agents.containsKey(server);
     }
 

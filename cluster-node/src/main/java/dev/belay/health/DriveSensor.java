@@ -45,11 +45,11 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     public List<Component> poll() {
         var scan = runSmartctl("--scan");
         if (!scan.path("smartctl").isObject()) {
-            return List.of(unknownComponent("", "smartctl is not installed or not working"));
+            return List.of(unknownHealth("", "smartctl is not installed or not working"));
         }
         var drives = scan.path("devices").valueStream().map(this::checkDrive).toList();
         return drives.isEmpty()
-                ? List.of(unknownComponent("", "no drive reports SMART data"))
+                ? List.of(unknownHealth("", "no drive reports SMART data"))
                 : drives;
     }
 
@@ -67,7 +67,7 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     static Component parse(String name, JsonNode report) {
         var passed = report.path("smart_status").path("passed");
         if (!passed.isBoolean()) {
-            return unknownComponent(name, "SMART status is unavailable");
+            return unknownHealth(name, "SMART status is unavailable");
         }
         int warnings =
                 report.path("nvme_smart_health_information_log").path("critical_warning").asInt();
@@ -93,7 +93,7 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
                 : new Component(Kind.DRIVE, name, Health.HEALTHY, "");
     }
 
-    private static Component unknownComponent(String name, String reason) {
+    private static Component unknownHealth(String name, String reason) {
         return new Component(Kind.DRIVE, name, Health.UNKNOWN, reason);
     }
 

@@ -49,7 +49,7 @@ final class KernelFiles {
         }
     }
 
-    static String name(Path file) {
+    static String fileName(Path file) {
         return String.valueOf(file.getFileName());
     }
 }

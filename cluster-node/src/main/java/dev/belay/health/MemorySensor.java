@@ -46,7 +46,7 @@ public final class MemorySensor implements Sensor {
     public List<Component> poll() {
         var components =
                 KernelFiles.list(controllersDir).stream()
-                        .filter(directory -> KernelFiles.name(directory).matches("mc[0-9]+"))
+                        .filter(directory -> KernelFiles.fileName(directory).matches("mc[0-9]+"))
                         .map(this::checkController)
                         .toList();
         return components.isEmpty()
@@ -60,7 +60,7 @@ public final class MemorySensor implements Sensor {
     }
 
     private Component checkController(Path controller) {
-        var name = KernelFiles.name(controller);
+        var name = KernelFiles.fileName(controller);
         var corrected = KernelFiles.readLong(controller.resolve("ce_count"));
         var uncorrectable = KernelFiles.readLong(controller.resolve("ue_count"));
         if (corrected.isEmpty() || uncorrectable.isEmpty()) {
@@ -84,16 +84,16 @@ public final class MemorySensor implements Sensor {
                 : new Component(Kind.MEMORY, name, Health.HEALTHY, "");
     }
 
-    private long updateDailyCount(String name, long count) {
+    private long updateDailyCount(String name, long totalErrors) {
         var counts = countHistory.computeIfAbsent(name, _ -> new ArrayDeque<>());
-        if (!counts.isEmpty() && counts.getLast() > count) {
+        if (!counts.isEmpty() && counts.getLast() > totalErrors) {
             // The counter was reset.
             counts.clear();
         }
-        counts.addLast(count);
+        counts.addLast(totalErrors);
         if (counts.size() > POLLS_PER_DAY) {
             counts.removeFirst();
         }
-        return count - counts.getFirst();
+        return totalErrors - counts.getFirst();
     }
 }

@@ -24,8 +24,8 @@ public final class PressureSensor implements Sensor {
 
     private final Path directory;
 
-    public PressureSensor(Path root) {
-        this.directory = root.resolve("proc/pressure");
+    public PressureSensor(Path fileSystemRoot) {
+        this.directory = fileSystemRoot.resolve("proc/pressure");
     }
 
     @Override

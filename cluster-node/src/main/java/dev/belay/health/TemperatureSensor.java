@@ -56,8 +56,8 @@ public final class TemperatureSensor implements Sensor {
     public List<Component> poll() {
         var components =
                 KernelFiles.list(hwmonDir).stream()
-                        .filter(chip ->
-                                KernelFiles.readText(chip.resolve("name"))
+                        .filter(chipDir ->
+                                KernelFiles.readText(chipDir.resolve("name"))
                                         .filter(SUPPORTED_CHIPS::contains)
                                         .isPresent())
                         .map(TemperatureSensor::checkChip)
@@ -72,11 +72,11 @@ public final class TemperatureSensor implements Sensor {
                 : components;
     }
 
-    private static Component checkChip(Path chip) {
-        var name = stableName(chip);
-        return KernelFiles.list(chip).stream()
-                .filter(fileName -> KernelFiles.name(fileName).matches("temp[0-9]+_input"))
-                .flatMap(input -> checkInput(chip, name, input).stream())
+    private static Component checkChip(Path chipDir) {
+        var name = stableName(chipDir);
+        return KernelFiles.list(chipDir).stream()
+                .filter(file -> KernelFiles.fileName(file).matches("temp[0-9]+_input"))
+                .flatMap(inputFile -> checkInput(chipDir, name, inputFile).stream())
                 .max(Comparator.comparing(Component::health))
                 .orElseGet(() ->
                         new Component(
@@ -86,20 +86,20 @@ public final class TemperatureSensor implements Sensor {
                                 "the sensor reports no temperature or no limit"));
     }
 
-    private static Optional<Component> checkInput(Path chip, String name, Path input) {
-        var fileName = KernelFiles.name(input);
+    private static Optional<Component> checkInput(Path chipDir, String name, Path inputFile) {
+        var fileName = KernelFiles.fileName(inputFile);
         var prefix = fileName.substring(0, fileName.indexOf('_') + 1);
-        var critical = readLimit(chip.resolve(prefix + "crit"));
+        var critical = readLimit(chipDir.resolve(prefix + "crit"));
         var maximum =
-                KernelFiles.readText(chip.resolve("name"))
+                KernelFiles.readText(chipDir.resolve("name"))
                                 .filter(CRITICAL_ONLY_CHIPS::contains)
                                 .isPresent()
                         ? Optional.<Long>empty()
-                        : readLimit(chip.resolve(prefix + "max"));
+                        : readLimit(chipDir.resolve(prefix + "max"));
         if (critical.isEmpty() && maximum.isEmpty()) {
             return Optional.empty();
         }
-        return KernelFiles.readLong(input)
+        return KernelFiles.readLong(inputFile)
                 .map(temperature -> {
                     if (critical.filter(limit -> temperature >= limit).isPresent()) {
                         return overheatedComponent(
@@ -136,13 +136,13 @@ public final class TemperatureSensor implements Sensor {
      * Returns a name based on the chip's device, because the kernel renumbers the chips at every
      * boot.
      */
-    private static String stableName(Path chip) {
-        var chipType = KernelFiles.readText(chip.resolve("name")).orElse("");
+    private static String stableName(Path chipDir) {
+        var chipType = KernelFiles.readText(chipDir.resolve("name")).orElse("");
         try {
-            var device = KernelFiles.name(chip.resolve("device").toRealPath());
+            var device = KernelFiles.fileName(chipDir.resolve("device").toRealPath());
             return device.startsWith(chipType) ? device : chipType + " " + device;
         } catch (IOException e) {
-            return chipType + " " + KernelFiles.name(chip);
+            return chipType + " " + KernelFiles.fileName(chipDir);
         }
     }
 }

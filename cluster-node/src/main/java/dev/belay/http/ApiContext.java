@@ -23,7 +23,7 @@ public record ApiContext(
      * that view is up to date.
      */
     public HttpResponse respondWith(Object value) {
-        return Responses.json(200, value, Responses.currentHeader(reader.isCurrent()));
+        return Responses.json(200, value, Responses.freshnessHeader(reader.isCaughtUp()));
     }
 
     public <S> S state(Singleton<?, ?, S> singleton) {

@@ -43,13 +43,13 @@ public final class BodyReader {
                 .orTimeout(READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
                 .exceptionallyCompose(failure ->
                         CompletableFuture.failedFuture(
-                                failure instanceof TimeoutException ? timedOut() : failure))
+                                failure instanceof TimeoutException ? timeoutException() : failure))
                 .thenApply(bytes ->
                         requireWithinLimit(
                                 HttpEntities.create(request.entity().getContentType(), bytes)));
     }
 
-    static Problem tooLarge() {
+    static Problem tooLargeProblem() {
         return new Problem(
                 Code.BODY_TOO_LARGE,
                 "The request body exceeds the limit of %d bytes. Nothing was changed."
@@ -59,12 +59,12 @@ public final class BodyReader {
 
     private static HttpEntity.Strict requireWithinLimit(HttpEntity.Strict body) {
         if (body.getData().size() > MAX_BODY_BYTES) {
-            throw new ProblemException(tooLarge());
+            throw new ProblemException(tooLargeProblem());
         }
         return body;
     }
 
-    private static ProblemException timedOut() {
+    private static ProblemException timeoutException() {
         return new ProblemException(
                 Code.SLOW_BODY,
                 "The request body was not fully received within %d s. Nothing was changed."

@@ -3,7 +3,7 @@ package dev.belay.http;
 import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.Accounts.Identity;
 import dev.belay.decision.access.Permissions;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SpecPermissions;
 import dev.belay.http.Problem.Code;
@@ -21,7 +21,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
  * The sender of an API request, with the sender's permissions.
  *
  * @param name the name that appears in audit events
- * @param isRoot whether permission checks are skipped, as they are for the local root user and on a
+ * @param isUnrestricted whether permission checks are skipped, as they are for the local root user and on a
  *     node that requires no authentication
  * @param address the address of the client machine
  * @param authMethod the login or token that authenticated the caller; empty if no credentials were
@@ -31,7 +31,7 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 public record Caller(
         String name,
         Permissions permissions,
-        boolean isRoot,
+        boolean isUnrestricted,
         String address,
         String authMethod,
         Optional<Instant> expiresAt) {
@@ -81,25 +81,25 @@ public record Caller(
     }
 
     public Caller withExpiry(Instant expiry) {
-        return new Caller(name, permissions, isRoot, address, authMethod, Optional.of(expiry));
+        return new Caller(name, permissions, isUnrestricted, address, authMethod, Optional.of(expiry));
     }
 
     public Caller withAddress(String remoteAddress) {
-        return new Caller(name, permissions, isRoot, remoteAddress, authMethod, expiresAt);
+        return new Caller(name, permissions, isUnrestricted, remoteAddress, authMethod, expiresAt);
     }
 
     /** Returns the audit event that attributes the request to this caller. */
-    public RequestAudited auditEvent(Object request) {
+    public AuditRecord auditEvent(Object request) {
         return auditEventForType(request.getClass());
     }
 
-    public RequestAudited auditEventForType(Class<?> requestType) {
-        return new RequestAudited(
+    public AuditRecord auditEventForType(Class<?> requestType) {
+        return new AuditRecord(
                 Instant.now(), name, address, authMethod, WireNames.of(requestType));
     }
 
     public boolean isAnonymousViewer() {
-        return name.equals(ANONYMOUS_VIEWER.name) && !isRoot;
+        return name.equals(ANONYMOUS_VIEWER.name) && !isUnrestricted;
     }
 
     public HttpRequest attachTo(HttpRequest request) {
@@ -120,7 +120,7 @@ public record Caller(
 
     public List<VmSpec> accessibleVms(ClusterReader reader) {
         return reader.vms().stream()
-                .map(vm -> vm.spec())
+                .map(state -> state.spec())
                 .filter(spec -> canAccess(spec.name()))
                 .toList();
     }
@@ -156,8 +156,8 @@ public record Caller(
     public void requirePermitted(
             VmSpec spec, Optional<VmSpec> currentSpec, List<VmSpec> accessibleVms) {
         requireAccess(spec.name());
-        spec.after().stream()
-                .filter(vm -> currentSpec.filter(current -> current.after().contains(vm)).isEmpty())
+        spec.startAfter().stream()
+                .filter(vm -> currentSpec.filter(current -> current.startAfter().contains(vm)).isEmpty())
                 .forEach(this::requireAccess);
         var denial = SpecPermissions.check(permissions, spec, currentSpec, accessibleVms);
         if (denial.isPresent()) {

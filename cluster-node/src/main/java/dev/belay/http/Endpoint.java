@@ -68,12 +68,12 @@ public record Endpoint(
                                 port));
     }
 
-    public boolean isPlainLoopback() {
+    public boolean isPlainHttpOnLoopback() {
         return isLoopback() && tls.isEmpty();
     }
 
     /** Returns whether this endpoint is reachable from other machines and has no shared token. */
-    public boolean isOpenToAll() {
+    public boolean isExposedWithoutToken() {
         return sharedToken.isDisabled() && !isLoopback();
     }
 

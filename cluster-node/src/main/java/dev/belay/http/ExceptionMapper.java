@@ -1,7 +1,7 @@
 package dev.belay.http;
 
 import dev.belay.http.Problem.Code;
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import java.util.UUID;
 import java.util.concurrent.TimeoutException;
 import org.apache.pekko.http.scaladsl.model.EntityStreamException;
@@ -17,10 +17,10 @@ public final class ExceptionMapper {
     private ExceptionMapper() {}
 
     public static Problem toProblem(Throwable failure, String operation) {
-        return switch (Failures.unwrap(failure)) {
+        return switch (FutureFailures.unwrap(failure)) {
             case ProblemException e -> e.problem();
             case IllegalUriException e -> malformed(e.info().summary());
-            case EntityStreamSizeException _ -> BodyReader.tooLarge();
+            case EntityStreamSizeException _ -> BodyReader.tooLargeProblem();
             case EntityStreamException e -> malformed(e.info().summary());
             case TimeoutException e -> notResponding(e);
             case Throwable e -> internalError(e, operation);
@@ -41,7 +41,7 @@ public final class ExceptionMapper {
 
     /** Returns a one-line description of a failure. */
     public static String summarize(Throwable failure) {
-        var cause = Failures.unwrap(failure);
+        var cause = FutureFailures.unwrap(failure);
         var message = cause.getMessage();
         if (cause instanceof TimeoutException) {
             return "timeout";

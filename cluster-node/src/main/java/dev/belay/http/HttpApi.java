@@ -36,7 +36,7 @@ public final class HttpApi extends AllDirectives {
          *
          * @param operation empty if no API operation matches the request's path and method
          */
-        Route guard(
+        Route authorize(
                 HttpRequest request,
                 Optional<RouteTable.Operation> operation,
                 Function<HttpRequest, Route> handler);
@@ -53,8 +53,8 @@ public final class HttpApi extends AllDirectives {
                 new RouteTable(
                         Stream.concat(resources.stream(), Stream.of(new OpenApiResource()))
                                 .toList());
-        var console = new ConsoleFiles();
-        return api.withBody(() -> api.concat(api.apiRoutes(routes, guard), console.route()))
+        var console = new WebConsoleFiles();
+        return api.readBodyThen(() -> api.concat(api.apiRoutes(routes, guard), console.route()))
                 .seal(api.rejectionHandler(), api.exceptionHandler());
     }
 
@@ -63,8 +63,8 @@ public final class HttpApi extends AllDirectives {
                 segment("api").slash("v1"),
                 () ->
                         extractRequest(request -> {
-                            var operation = RouteTable.find(request);
-                            return guard.guard(
+                            var operation = RouteTable.findOperation(request);
+                            return guard.authorize(
                                     request,
                                     operation,
                                     authorizedRequest ->
@@ -73,13 +73,13 @@ public final class HttpApi extends AllDirectives {
     }
 
     /** Reads the body before routing, so that no unconsumed data remains on the connection. */
-    private Route withBody(Supplier<Route> inner) {
+    private Route readBodyThen(Supplier<Route> inner) {
         return extractMaterializer(materializer ->
                 extractRequest(received -> {
                     var request = received.addAttribute(TaskRegistry.MATERIALIZER, materializer);
                     // An upload is streamed. Closing the connection avoids having to drain a
                     // rejected upload.
-                    return RouteTable.find(request)
+                    return RouteTable.findOperation(request)
                                     .filter(operation -> operation.id().equals(UPLOAD_OPERATION_ID))
                                     .isPresent()
                             ? respondWithHeader(
@@ -116,7 +116,7 @@ public final class HttpApi extends AllDirectives {
                                 Code.UNKNOWN_PATH,
                                 "Path not found",
                                 "Available paths: %s. The OpenAPI document describes them all. The web console is at /."
-                                        .formatted(String.join(", ", RouteTable.fixedPaths()))))
+                                        .formatted(String.join(", ", RouteTable.pathsWithoutParameters()))))
                 .handleAll(
                         MethodRejection.class,
                         rejections ->

@@ -43,7 +43,7 @@ public final class HttpServer {
 
     public static CompletionStage<HttpServer> start(
             ActorSystem<?> system, Endpoint endpoint, Route api) {
-        var server =
+        var builder =
                 Http.get(system)
                         .newServerAt(endpoint.address(), endpoint.port())
                         .withSettings(settings(system));
@@ -51,9 +51,9 @@ public final class HttpServer {
         var handler = api.function(system);
         return endpoint.tls()
                 .map(tls ->
-                        server.enableHttps(
+                        builder.enableHttps(
                                 ConnectionContext.httpsServer(() -> new HttpsRedirect(tls))))
-                .orElse(server)
+                .orElse(builder)
                 .connectionSource()
                 .mapAsyncUnordered(
                         settings(system).getMaxConnections(),

@@ -22,14 +22,14 @@ final class HttpsRedirect extends SSLEngine {
     private static final Pattern HOST_HEADER =
             Pattern.compile("(?i)\r\nHost: *([a-z0-9_.:\\[\\]-]{1,260})\r\n");
 
-    private final SSLEngine tls;
+    private final SSLEngine delegate;
     private boolean isFirstRead = true;
     private Optional<String> redirectHost = Optional.empty();
     private boolean redirected;
 
     HttpsRedirect(SSLContext context) {
-        tls = context.createSSLEngine();
-        tls.setUseClientMode(false);
+        delegate = context.createSSLEngine();
+        delegate.setUseClientMode(false);
     }
 
     @Override
@@ -48,7 +48,7 @@ final class HttpsRedirect extends SSLEngine {
             }
         }
         if (redirectHost.isEmpty()) {
-            return tls.unwrap(in, out, offset, length);
+            return delegate.unwrap(in, out, offset, length);
         }
         int consumed = in.remaining();
         in.position(in.limit());
@@ -60,7 +60,7 @@ final class HttpsRedirect extends SSLEngine {
     public SSLEngineResult wrap(ByteBuffer[] in, int offset, int length, ByteBuffer out)
             throws SSLException {
         if (redirectHost.isEmpty()) {
-            return tls.wrap(in, offset, length, out);
+            return delegate.wrap(in, offset, length, out);
         }
         var response =
                 redirected
@@ -79,113 +79,113 @@ final class HttpsRedirect extends SSLEngine {
 
     @Override
     public Runnable getDelegatedTask() {
-        return tls.getDelegatedTask();
+        return delegate.getDelegatedTask();
     }
 
     @Override
     public boolean isInboundDone() {
-        return redirected || tls.isInboundDone();
+        return redirected || delegate.isInboundDone();
     }
 
     @Override
     public boolean isOutboundDone() {
-        return redirected || tls.isOutboundDone();
+        return redirected || delegate.isOutboundDone();
     }
 
     @Override
     public String[] getSupportedCipherSuites() {
-        return tls.getSupportedCipherSuites();
+        return delegate.getSupportedCipherSuites();
     }
 
     @Override
     public String[] getEnabledCipherSuites() {
-        return tls.getEnabledCipherSuites();
+        return delegate.getEnabledCipherSuites();
     }
 
     @Override
     public String[] getSupportedProtocols() {
-        return tls.getSupportedProtocols();
+        return delegate.getSupportedProtocols();
     }
 
     @Override
     public String[] getEnabledProtocols() {
-        return tls.getEnabledProtocols();
+        return delegate.getEnabledProtocols();
     }
 
     @Override
     public SSLSession getSession() {
-        return tls.getSession();
+        return delegate.getSession();
     }
 
     @Override
     public HandshakeStatus getHandshakeStatus() {
         return redirectHost.isPresent() && !redirected
                 ? HandshakeStatus.NEED_WRAP
-                : tls.getHandshakeStatus();
+                : delegate.getHandshakeStatus();
     }
 
     @Override
     public boolean getUseClientMode() {
-        return tls.getUseClientMode();
+        return delegate.getUseClientMode();
     }
 
     @Override
     public boolean getNeedClientAuth() {
-        return tls.getNeedClientAuth();
+        return delegate.getNeedClientAuth();
     }
 
     @Override
     public boolean getWantClientAuth() {
-        return tls.getWantClientAuth();
+        return delegate.getWantClientAuth();
     }
 
     @Override
     public boolean getEnableSessionCreation() {
-        return tls.getEnableSessionCreation();
+        return delegate.getEnableSessionCreation();
     }
 
     @Override
     public void setEnabledCipherSuites(String[] value) {
-        tls.setEnabledCipherSuites(value);
+        delegate.setEnabledCipherSuites(value);
     }
 
     @Override
     public void setEnabledProtocols(String[] value) {
-        tls.setEnabledProtocols(value);
+        delegate.setEnabledProtocols(value);
     }
 
     @Override
     public void setUseClientMode(boolean value) {
-        tls.setUseClientMode(value);
+        delegate.setUseClientMode(value);
     }
 
     @Override
     public void setNeedClientAuth(boolean value) {
-        tls.setNeedClientAuth(value);
+        delegate.setNeedClientAuth(value);
     }
 
     @Override
     public void setWantClientAuth(boolean value) {
-        tls.setWantClientAuth(value);
+        delegate.setWantClientAuth(value);
     }
 
     @Override
     public void setEnableSessionCreation(boolean value) {
-        tls.setEnableSessionCreation(value);
+        delegate.setEnableSessionCreation(value);
     }
 
     @Override
     public void closeInbound() throws SSLException {
-        tls.closeInbound();
+        delegate.closeInbound();
     }
 
     @Override
     public void closeOutbound() {
-        tls.closeOutbound();
+        delegate.closeOutbound();
     }
 
     @Override
     public void beginHandshake() throws SSLException {
-        tls.beginHandshake();
+        delegate.beginHandshake();
     }
 }

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Json {
     public static final ObjectMapper MAPPER =
-            Mappers.componentsOnly()
+            Mappers.fieldsOnlyBuilder()
                     .addModule(new JavaTimeModule())
                     .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
                     .disable(SerializationFeature.WRITE_DURATIONS_AS_TIMESTAMPS)
@@ -53,13 +53,13 @@ public final class Json {
      * are not used, because they would break if the component were renamed.
      */
     private static final class ScalarRecordIntrospector extends JacksonAnnotationIntrospector {
-        private static final Set<Class<?>> TYPES =
+        private static final Set<Class<?>> SCALAR_TYPES =
                 Set.of(VmName.class, ServerName.class, Epoch.class, Incarnation.class);
 
         @Override
         public @Nullable Boolean hasAsValue(Annotated member) {
             if (member instanceof AnnotatedMethod method
-                    && TYPES.contains(method.getDeclaringClass())) {
+                    && SCALAR_TYPES.contains(method.getDeclaringClass())) {
                 var component = method.getDeclaringClass().getRecordComponents()[0];
                 return component.getAccessor().equals(method.getAnnotated());
             }

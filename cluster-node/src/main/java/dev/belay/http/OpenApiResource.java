@@ -21,13 +21,13 @@ final class OpenApiResource implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return Responses.yaml(document);
     }
 
     private static String loadDocument() {
-        try (var file = OpenApiResource.class.getResourceAsStream("openapi.yaml")) {
-            return new String(Objects.requireNonNull(file).readAllBytes(), UTF_8);
+        try (var in = OpenApiResource.class.getResourceAsStream("openapi.yaml")) {
+            return new String(Objects.requireNonNull(in).readAllBytes(), UTF_8);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

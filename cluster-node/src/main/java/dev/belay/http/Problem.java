@@ -77,17 +77,17 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
     /**
      * Returns the response body.
      *
-     * @param instance the request path
+     * @param requestPath the request path
      */
-    ObjectNode toJson(String instance) {
-        var node = Json.MAPPER.createObjectNode();
-        node.put("type", "urn:belay:problem:" + code.id());
-        node.put("title", code.title);
-        node.put("status", code.status);
-        node.put("detail", detail);
-        node.put("instance", instance);
-        node.put("hint", hint);
-        extensions.forEach((name, value) -> node.set(name, Json.MAPPER.valueToTree(value)));
-        return node;
+    ObjectNode toJson(String requestPath) {
+        var json = Json.MAPPER.createObjectNode();
+        json.put("type", "urn:belay:problem:" + code.id());
+        json.put("title", code.title);
+        json.put("status", code.status);
+        json.put("detail", detail);
+        json.put("instance", requestPath);
+        json.put("hint", hint);
+        extensions.forEach((name, value) -> json.set(name, Json.MAPPER.valueToTree(value)));
+        return json;
     }
 }

@@ -9,11 +9,11 @@ import java.util.OptionalLong;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * A request's query parameters. {@link #of} rejects unknown parameters, so that a typo is not
- * silently ignored. Handlers that take no parameters call {@link #of} only for this check.
+ * A request's query parameters. {@link #parseAndValidate} rejects unknown parameters, so that a typo is not
+ * silently ignored. Handlers that take no parameters call {@link #parseAndValidate} only for this check.
  */
 public record QueryParameters(Map<String, List<String>> values) {
-    public static QueryParameters of(HttpRequest request, String... allowed) {
+    public static QueryParameters parseAndValidate(HttpRequest request, String... allowed) {
         var values = request.getUri().query().toMultiMap();
         for (var entry : values.entrySet()) {
             if (!List.of(allowed).contains(entry.getKey())) {
@@ -48,33 +48,33 @@ public record QueryParameters(Map<String, List<String>> values) {
     }
 
     /** Reads a required enum parameter. */
-    public <E extends Enum<E>> E choice(String name, EnumChoice<E> choice) {
-        var example = "For example: ?%s=%s".formatted(name, choice.example());
+    public <E extends Enum<E>> E requiredChoice(String name, EnumChoice<E> options) {
+        var example = "For example: ?%s=%s".formatted(name, options.example());
         var value =
                 text(name)
                         .orElseThrow(() ->
                                 invalidParameter(
                                         "The query parameter '%s' is missing; expected %s"
-                                                .formatted(name, choice.describeOptions()),
+                                                .formatted(name, options.describeOptions()),
                                         example));
-        return choice.parse(value)
+        return options.parse(value)
                 .orElseThrow(() ->
                         invalidParameter(
                                 "Parameter '%s' must be %s, not '%s'"
                                         .formatted(
                                                 name,
-                                                choice.describeOptions(),
+                                                options.describeOptions(),
                                                 toDisplayText(value)),
                                 example));
     }
 
     public OptionalLong number(String name, long min, long max) {
         return text(name)
-                .map(value -> OptionalLong.of(number(name, value, min, max)))
+                .map(value -> OptionalLong.of(parseNumber(name, value, min, max)))
                 .orElse(OptionalLong.empty());
     }
 
-    public static long number(String name, String value, long min, long max) {
+    public static long parseNumber(String name, String value, long min, long max) {
         try {
             var number = Long.parseLong(value.strip());
             if (number >= min && number <= max) {

@@ -14,7 +14,7 @@ import org.apache.pekko.stream.javadsl.Source;
  * example because the account was removed or the session expired.
  */
 public final class Reauthentication {
-    private static final AttributeKey<BooleanSupplier> KEY =
+    private static final AttributeKey<BooleanSupplier> CHECK_ATTRIBUTE =
             AttributeKey.create("admitted", BooleanSupplier.class);
 
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(1);
@@ -23,21 +23,21 @@ public final class Reauthentication {
 
     /** Attaches a check that returns whether the request's credentials are still valid. */
     public static HttpRequest attachCheck(HttpRequest request, BooleanSupplier check) {
-        return request.addAttribute(KEY, check);
+        return request.addAttribute(CHECK_ATTRIBUTE, check);
     }
 
     /** Returns a pass-through flow that completes when the request's credentials become invalid. */
     public static <T> Flow<T, T, NotUsed> whileAuthenticated(HttpRequest request) {
-        var check = request.getAttribute(KEY).orElse(() -> true);
-        var untilRejected =
+        var check = request.getAttribute(CHECK_ATTRIBUTE).orElse(() -> true);
+        var completesOnRejection =
                 Source.tick(CHECK_INTERVAL, CHECK_INTERVAL, "look")
                         .takeWhile(_ -> check.getAsBoolean())
                         .<T>mapConcat(_ -> List.of());
-        return Flow.<T>create().merge(untilRejected, true);
+        return Flow.<T>create().merge(completesOnRejection, true);
     }
 
     /** Returns whether the request's credentials are currently valid. */
     public static boolean isAuthenticated(HttpRequest request) {
-        return request.getAttribute(KEY).filter(BooleanSupplier::getAsBoolean).isPresent();
+        return request.getAttribute(CHECK_ATTRIBUTE).filter(BooleanSupplier::getAsBoolean).isPresent();
     }
 }

@@ -44,11 +44,11 @@ public record ReplyAwaiter(Duration timeout) {
 
     private <S> S logAndUnwrap(
             RequestInfo request,
-            Supplier<Reply<S>> reply,
+            Supplier<Reply<S>> awaitReply,
             Function<Reply.Refused<S>, Problem> toProblem) {
-        Reply<S> outcome;
+        Reply<S> reply;
         try {
-            outcome = reply.get();
+            reply = awaitReply.get();
         } catch (RuntimeException e) {
             log.warn("{} -> outcome unknown", request.description(), e);
             throw new ProblemException(outcomeUnknown(request, e));
@@ -56,8 +56,8 @@ public record ReplyAwaiter(Duration timeout) {
         log.info(
                 "{} -> {}",
                 request.description(),
-                outcome instanceof Reply.Done ? "done" : outcome);
-        return getOrThrow(outcome, toProblem);
+                reply instanceof Reply.Done ? "done" : reply);
+        return getOrThrow(reply, toProblem);
     }
 
     /**
@@ -87,24 +87,24 @@ public record ReplyAwaiter(Duration timeout) {
                                                 state -> reply.complete(new Reply.Done<>(state))));
                     }
                 });
-        return logAndUnwrap(request, () -> Handlers.await(reply), toProblem);
+        return logAndUnwrap(request, () -> HandlerGroup.await(reply), toProblem);
     }
 
     /** Returns the reply's result, or throws the problem that corresponds to the refusal. */
     public static <S> S getOrThrow(
-            Reply<S> outcome, Function<Reply.Refused<S>, Problem> toProblem) {
-        return switch (outcome) {
+            Reply<S> reply, Function<Reply.Refused<S>, Problem> toProblem) {
+        return switch (reply) {
             case Reply.Done<S>(var state) -> state;
             case Reply.Refused<S> refusal -> throw new ProblemException(toProblem.apply(refusal));
         };
     }
 
     public <T> T awaitWithTimeout(CompletionStage<T> stage) {
-        return Handlers.await(stage, timeout);
+        return HandlerGroup.await(stage, timeout);
     }
 
     /** Waits for a reply, and reports every failure as a {@code not-answering} problem. */
-    public <T> T awaitOrNotResponding(CompletionStage<T> pendingReply) {
+    public <T> T awaitOrThrowNotResponding(CompletionStage<T> pendingReply) {
         try {
             return awaitWithTimeout(pendingReply);
         } catch (RuntimeException e) {
@@ -144,14 +144,14 @@ public record ReplyAwaiter(Duration timeout) {
     /**
      * Returns a function that maps a refusal to the problem code for its reason.
      *
-     * @param notFound the code to use if the request's target does not exist
+     * @param notFoundCode the code to use if the request's target does not exist
      */
-    public static <S> Function<Reply.Refused<S>, Problem> mapByReason(
-            Problem.Code notFound, String hint) {
+    public static <S> Function<Reply.Refused<S>, Problem> asProblemByReason(
+            Problem.Code notFoundCode, String hint) {
         return refusal ->
                 new Problem(
                         switch (refusal.reason()) {
-                            case NOT_FOUND -> notFound;
+                            case NOT_FOUND -> notFoundCode;
                             case EXISTS, CONFLICT -> Problem.Code.CONFLICT;
                             case UNSUPPORTED -> Problem.Code.UNSUPPORTED;
                         },

@@ -23,35 +23,35 @@ public final class RequestBody {
     private RequestBody() {}
 
     /**
-     * Parses the body as an object, and rejects any field that {@code reader} does not read.
+     * Parses the body as an object, and rejects any field that {@code parser} does not read.
      *
      * @param expectedFields a description of the fields, for error messages
      */
     public static <T> T read(
-            HttpEntity.Strict body, String expectedFields, Function<FieldReader, T> reader) {
+            HttpEntity.Strict body, String expectedFields, Function<FieldReader, T> parser) {
         var expectedContent = "an object with " + expectedFields;
-        var syntax = syntax(body.getContentType());
+        var syntax = syntaxOf(body.getContentType());
         var errors = new ArrayList<FieldError>();
         FieldReader fields;
         try {
             fields =
                     new FieldReader(
                             DocumentParser.readObject(
-                                    text(body, expectedContent), syntax, expectedFields),
+                                    decodeText(body, expectedContent), syntax, expectedFields),
                             "",
                             errors);
         } catch (TextDecoder.UnreadableInputException e) {
-            throw malformed(expectedContent, e.reason());
+            throw malformedBodyError(expectedContent, e.reason());
         }
-        var value = reader.apply(fields);
+        var value = parser.apply(fields);
         fields.rejectUnknownFields();
         if (!errors.isEmpty()) {
-            throw invalid(Code.INVALID_BODY, errors);
+            throw invalidFieldsError(Code.INVALID_BODY, errors);
         }
         return value;
     }
 
-    public static ProblemException invalid(Code code, List<FieldError> errors) {
+    public static ProblemException invalidFieldsError(Code code, List<FieldError> errors) {
         return new ProblemException(
                 new Problem(
                         code,
@@ -62,7 +62,7 @@ public final class RequestBody {
                         Map.of("faults", errors)));
     }
 
-    public static Syntax syntax(ContentType type) {
+    public static Syntax syntaxOf(ContentType type) {
         var mediaType = type.mediaType().mainType() + "/" + type.mediaType().subType();
         if (mediaType.equals("application/json")) {
             return Syntax.JSON;
@@ -77,15 +77,15 @@ public final class RequestBody {
                 "With curl: -H 'Content-Type: application/yaml' --data-binary @spec.yaml");
     }
 
-    public static String text(HttpEntity.Strict body, String expectedContent) {
+    public static String decodeText(HttpEntity.Strict body, String expectedContent) {
         try {
             return TextDecoder.decode(body.getData().toArray());
         } catch (TextDecoder.UnreadableInputException e) {
-            throw malformed(expectedContent, e.reason());
+            throw malformedBodyError(expectedContent, e.reason());
         }
     }
 
-    public static ProblemException malformed(String expectedContent, String reason) {
+    public static ProblemException malformedBodyError(String expectedContent, String reason) {
         return new ProblemException(
                 Code.MALFORMED_BODY,
                 "Cannot parse the input as %s: %s. Nothing was changed."

@@ -38,7 +38,7 @@ public final class RequestRateLimiter {
         return true;
     }
 
-    public Problem tooManyRequests() {
+    public Problem tooManyRequestsProblem() {
         return new Problem(
                 Problem.Code.TOO_MANY_REQUESTS,
                 "This node's rate limit of %d requests per second was exceeded. Nothing was changed."

@@ -32,7 +32,7 @@ public final class Responses {
      * Returns the {@code Belay-Current} header. A value of false warns the client that the response
      * may be stale.
      */
-    public static HttpHeader currentHeader(boolean isCurrent) {
+    public static HttpHeader freshnessHeader(boolean isCurrent) {
         return RawHeader.create("Belay-Current", String.valueOf(isCurrent));
     }
 

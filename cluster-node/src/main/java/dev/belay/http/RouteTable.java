@@ -47,9 +47,9 @@ public final class RouteTable extends AllDirectives {
     private static final List<Operation> OPERATIONS = loadOperations();
 
     private final Map<String, Function<HttpRequest, Route>> handlers = new HashMap<>();
-    private final Handlers readGroup = new Handlers();
-    private final Handlers writeGroup = new Handlers();
-    private final Handlers publicGroup = new Handlers();
+    private final HandlerGroup readGroup = new HandlerGroup();
+    private final HandlerGroup writeGroup = new HandlerGroup();
+    private final HandlerGroup publicGroup = new HandlerGroup();
 
     /**
      * One operation of the OpenAPI document.
@@ -105,20 +105,20 @@ public final class RouteTable extends AllDirectives {
         }
     }
 
-    /** Adds a handler that may block. See {@link Handlers}. */
+    /** Adds a handler that may block. See {@link HandlerGroup}. */
     public void on(String operationId, Function<HttpRequest, HttpResponse> handler) {
         var operation = operation(operationId);
         var group =
                 operation.isPublic()
                         ? publicGroup
                         : operation.method().equals(HttpMethods.GET) ? readGroup : writeGroup;
-        onStream(
+        onRoute(
                 operationId,
                 request -> {
                     Supplier<HttpResponse> work = () -> handler.apply(request);
                     var response =
                             UNLIMITED_OPERATIONS.contains(operationId)
-                                    ? Handlers.start(work)
+                                    ? HandlerGroup.supplyAsync(work)
                                     : group.submit(work);
                     return completeWithFuture(
                             response.exceptionally(
@@ -131,11 +131,11 @@ public final class RouteTable extends AllDirectives {
      * not block.
      */
     public void onImmediate(String operationId, Function<HttpRequest, HttpResponse> handler) {
-        onStream(operationId, request -> complete(handler.apply(request)));
+        onRoute(operationId, request -> complete(handler.apply(request)));
     }
 
     /** Adds a handler whose first argument is the {@code {name}} path parameter. */
-    public void onNamed(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
+    public void onWithPathParameter(String operationId, BiFunction<String, HttpRequest, HttpResponse> handler) {
         on(operationId, request -> handler.apply(nameParameter(request), request));
     }
 
@@ -143,7 +143,7 @@ public final class RouteTable extends AllDirectives {
      * Adds a handler that returns a route, for example to negotiate the content type. The handler
      * must not block.
      */
-    public void onStream(String operationId, Function<HttpRequest, Route> handler) {
+    public void onRoute(String operationId, Function<HttpRequest, Route> handler) {
         if (handlers.put(operation(operationId).id(), handler) != null) {
             throw new IllegalStateException("Operation " + operationId + " has two handlers");
         }
@@ -168,14 +168,14 @@ public final class RouteTable extends AllDirectives {
                                         (combined, alternative) -> concat(combined, alternative)));
     }
 
-    static Optional<Operation> find(HttpRequest request) {
+    static Optional<Operation> findOperation(HttpRequest request) {
         return operationsAtPath(request)
                 .filter(operation -> operation.method().equals(request.method()))
                 .findFirst();
     }
 
     /** Returns the paths that have no parameter. */
-    static List<String> fixedPaths() {
+    static List<String> pathsWithoutParameters() {
         return OPERATIONS.stream()
                 .map(operation -> "/" + String.join("/", operation.path()))
                 .filter(path -> !path.contains("{"))
@@ -184,7 +184,7 @@ public final class RouteTable extends AllDirectives {
     }
 
     private static Stream<Operation> operationsAtPath(HttpRequest request) {
-        var path = path(request);
+        var path = pathSegments(request);
         return OPERATIONS.stream().filter(operation -> operation.matchesPath(path));
     }
 
@@ -231,7 +231,7 @@ public final class RouteTable extends AllDirectives {
     }
 
     public static String lastSegment(HttpRequest request) {
-        return path(request).getLast();
+        return pathSegments(request).getLast();
     }
 
     private static List<String> nonEmptySegments(Iterable<String> path) {
@@ -246,10 +246,10 @@ public final class RouteTable extends AllDirectives {
 
     /** Returns the decoded {@code {name}} parameter of the request path. */
     public static String nameParameter(HttpRequest request) {
-        return path(request).get(3);
+        return pathSegments(request).get(3);
     }
 
-    private static List<String> path(HttpRequest request) {
+    private static List<String> pathSegments(HttpRequest request) {
         return nonEmptySegments(request.getUri().pathSegments());
     }
 }

@@ -71,16 +71,16 @@ public final class SharedTokenAuth {
     /**
      * Returns the problem for an unauthenticated request.
      *
-     * @param hasCredentials whether the client sent invalid credentials, as opposed to none
+     * @param sentInvalidCredentials whether the client sent invalid credentials, as opposed to none
      * @param hasAccounts whether the cluster has accounts with which users can log in
      */
-    public static Problem unauthorized(boolean hasCredentials, boolean hasAccounts) {
+    public static Problem unauthorized(boolean sentInvalidCredentials, boolean hasAccounts) {
         return hasAccounts
                 ? new Problem(
                         Problem.Code.UNAUTHORIZED,
                         "Authentication required: %s. Nothing was changed."
                                 .formatted(
-                                        hasCredentials
+                                        sentInvalidCredentials
                                                 ? "the session or token is invalid or has expired"
                                                 : "you are not logged in and sent no token"),
                         "Log in with 'belay login <address>'. To use an API token, pass --token-file <file> or send 'Authorization: Bearer <token>'. On the server itself, root needs no credentials.",
@@ -89,7 +89,7 @@ public final class SharedTokenAuth {
                         Problem.Code.UNAUTHORIZED,
                         "This node requires a token, but %s. Nothing was changed."
                                 .formatted(
-                                        hasCredentials
+                                        sentInvalidCredentials
                                                 ? "the one sent is invalid or the session has ended"
                                                 : "none was sent"),
                         "The token is in the file set by belay.http.token-file on that node. Pass it with --token-file <file>, or send 'Authorization: Bearer <token>'.",

@@ -57,7 +57,7 @@ public final class SocketPeer {
      * Returns whether the client is root or the user that runs this node. Both already have full
      * control of the node.
      */
-    public boolean isRoot() {
+    public boolean isRootOrNodeUser() {
         var uid = uid();
         return uid.isPresent() && (uid.getAsInt() == ROOT_UID || uid.equals(processUid()));
     }
@@ -72,7 +72,7 @@ public final class SocketPeer {
 
     /** Returns the client's UID, or empty if the client is remote or has closed its socket. */
     OptionalInt uid() {
-        if (cachedUid.isEmpty() && isLocal()) {
+        if (cachedUid.isEmpty() && mayBeLocal()) {
             cachedUid = lookUpUid();
         }
         return cachedUid;
@@ -82,7 +82,7 @@ public final class SocketPeer {
      * Returns whether the client may be on this machine: both addresses are equal, or both are
      * loopback addresses.
      */
-    private boolean isLocal() {
+    private boolean mayBeLocal() {
         var from = clientAddress.getAddress();
         var to = serverAddress.getAddress();
         return from.equals(to) || (from.isLoopbackAddress() && to.isLoopbackAddress());

@@ -1,7 +1,7 @@
 package dev.belay.http;
 
 import dev.belay.job.ProgressLine;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.model.VmName;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -63,7 +63,7 @@ public final class TaskRegistry {
                 int newPercent,
                 Optional<String> extraMessage,
                 Optional<ProgressLine> progress) {
-            var byteCount = progress.flatMap(ProgressLine::bytes);
+            var byteProgress = progress.flatMap(ProgressLine::bytes);
             var text =
                     extraMessage
                             .map(extra -> message.isEmpty() ? extra : message + " " + extra)
@@ -77,8 +77,8 @@ public final class TaskRegistry {
                     newState,
                     newPercent,
                     text.substring(0, Math.min(text.length(), MAX_MESSAGE_LENGTH)),
-                    byteCount.map(ByteCount::done),
-                    byteCount.map(ByteCount::total),
+                    byteProgress.map(ByteProgress::done),
+                    byteProgress.map(ByteProgress::total),
                     progress.flatMap(ProgressLine::waitingFor));
         }
     }
@@ -98,14 +98,14 @@ public final class TaskRegistry {
      * in the background.
      */
     public HttpResponse trackAndRespond(
-            HttpRequest request, String title, Optional<VmName> vm, Source<ProgressLine, ?> lines) {
-        var tracked = track(RouteTable.find(request).orElseThrow().id(), title, vm, lines);
+            HttpRequest request, String title, Optional<VmName> vm, Source<ProgressLine, ?> progressLines) {
+        var trackedLines = track(RouteTable.findOperation(request).orElseThrow().id(), title, vm, progressLines);
         if (request.getHeader("Prefer")
                 .filter(header -> header.value().contains("respond-async"))
                 .isEmpty()) {
-            return Responses.progress(tracked);
+            return Responses.progress(trackedLines);
         }
-        var task = tracked.to(Sink.ignore()).run(materializer(request));
+        var task = trackedLines.to(Sink.ignore()).run(materializer(request));
         return Responses.json(202, task);
     }
 
@@ -118,14 +118,14 @@ public final class TaskRegistry {
      * each progress line.
      */
     public Source<ProgressLine, Task> track(
-            String operation, String title, Optional<VmName> vm, Source<ProgressLine, ?> lines) {
+            String operationId, String title, Optional<VmName> vm, Source<ProgressLine, ?> progressLines) {
         long id = nextId();
-        return lines.viaMat(KillSwitches.single(), Keep.right())
+        return progressLines.viaMat(KillSwitches.single(), Keep.right())
                 .mapMaterializedValue(killSwitch ->
                         register(
                                 new Task(
                                         id,
-                                        operation,
+                                        operationId,
                                         title,
                                         vm,
                                         Instant.now().truncatedTo(ChronoUnit.SECONDS),
@@ -182,12 +182,12 @@ public final class TaskRegistry {
                                         Optional.of("Lost the connection to the server.")
                                                 .filter(_ -> streamFailed),
                                         Optional.empty()));
-        var finished =
+        var finishedIds =
                 tasks.keySet().stream()
                         .filter(taskId -> !killSwitches.containsKey(taskId))
                         .toList();
-        finished.stream()
-                .limit(Math.max(0, finished.size() - MAX_FINISHED_TASKS))
+        finishedIds.stream()
+                .limit(Math.max(0, finishedIds.size() - MAX_FINISHED_TASKS))
                 .forEach(tasks::remove);
     }
 
@@ -210,12 +210,12 @@ public final class TaskRegistry {
             var warning =
                     Source.from(progress.warning().map(ProgressLine::ofWarning).stream().toList());
             var secondStream =
-                    Handlers.<Source<ProgressLine, ?>>start(() -> startSecond.apply(progress))
+                    HandlerGroup.<Source<ProgressLine, ?>>supplyAsync(() -> startSecond.apply(progress))
                             .exceptionally(TaskRegistry::errorStream);
             return warning.concat(
                     Source.completionStage(secondStream)
-                            .flatMapConcat(lines ->
-                                    lines.mapMaterializedValue(_ -> NotUsed.getInstance())));
+                            .flatMapConcat(progressLines ->
+                                    progressLines.mapMaterializedValue(_ -> NotUsed.getInstance())));
         });
     }
 

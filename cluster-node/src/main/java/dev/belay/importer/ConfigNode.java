@@ -38,7 +38,7 @@ final class ConfigNode {
         this(name, Map.of());
     }
 
-    void add(ConfigNode child) {
+    void addChild(ConfigNode child) {
         children.add(child);
         childrenByName = null;
     }
@@ -67,27 +67,27 @@ final class ConfigNode {
         return children;
     }
 
-    List<ConfigNode> findAll(String childName) {
+    List<ConfigNode> findChildren(String childName) {
         var byName = childrenByName;
         if (byName == null) {
             byName = new HashMap<>();
             for (var child : children) {
                 byName.computeIfAbsent(
-                                DescriptionValues.toKeyword(child.name), _ -> new ArrayList<>())
+                                DescriptionValues.normalize(child.name), _ -> new ArrayList<>())
                         .add(child);
             }
             childrenByName = byName;
         }
-        return byName.getOrDefault(DescriptionValues.toKeyword(childName), List.of());
+        return byName.getOrDefault(DescriptionValues.normalize(childName), List.of());
     }
 
-    Optional<ConfigNode> find(String childName) {
-        var matches = findAll(childName);
+    Optional<ConfigNode> findChild(String childName) {
+        var matches = findChildren(childName);
         return matches.isEmpty() ? Optional.empty() : Optional.of(matches.getFirst());
     }
 
-    boolean has(String childName) {
-        return !findAll(childName).isEmpty();
+    boolean hasChild(String childName) {
+        return !findChildren(childName).isEmpty();
     }
 
     /**
@@ -97,7 +97,7 @@ final class ConfigNode {
     ConfigNode atPath(String... path) {
         var node = this;
         for (var step : path) {
-            node = node.find(step).orElseGet(() -> new ConfigNode(step));
+            node = node.findChild(step).orElseGet(() -> new ConfigNode(step));
         }
         return node;
     }

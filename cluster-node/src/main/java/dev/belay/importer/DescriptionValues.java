@@ -52,7 +52,7 @@ final class DescriptionValues {
     }
 
     /** Truncates the text and converts it to lowercase, for comparison with keywords. */
-    static String toKeyword(String text) {
+    static String normalize(String text) {
         return truncate(text, 300).toLowerCase(Locale.ROOT);
     }
 
@@ -67,12 +67,12 @@ final class DescriptionValues {
     }
 
     static String extension(String path) {
-        var name = toKeyword(fileName(path));
+        var name = normalize(fileName(path));
         return name.contains(".") ? name.substring(name.lastIndexOf('.') + 1) : "";
     }
 
     static boolean isTrue(String text) {
-        return switch (toKeyword(text)) {
+        return switch (normalize(text)) {
             case "true", "yes", "on", "1" -> true;
             default -> false;
         };
@@ -84,8 +84,8 @@ final class DescriptionValues {
      */
     static boolean parseFlag(String text, String setting) {
         return isTrue(
-                requireOneOf(
-                        toKeyword(text),
+                requireEmptyOrOneOf(
+                        normalize(text),
                         setting,
                         "true",
                         "false",
@@ -98,7 +98,7 @@ final class DescriptionValues {
     }
 
     /** Returns the text if it is empty or among the allowed values, and throws otherwise. */
-    static String requireOneOf(String text, String setting, String... allowed) {
+    static String requireEmptyOrOneOf(String text, String setting, String... allowed) {
         if (!text.isEmpty() && !List.of(allowed).contains(text)) {
             throw new ImportException(
                     "The description has an unknown value for %s: %s."
@@ -145,7 +145,7 @@ final class DescriptionValues {
      * as absent.
      */
     static Optional<String> parseUuid(String text) {
-        return Optional.of(toKeyword(text).replaceAll("[-{} ]", ""))
+        return Optional.of(normalize(text).replaceAll("[-{} ]", ""))
                 .filter(hex -> UUID_HEX.matcher(hex).matches() && !hex.equals("0".repeat(32)))
                 .map(hex -> hex.replaceFirst("(.{8})(.{4})(.{4})(.{4})", "$1-$2-$3-$4-"));
     }

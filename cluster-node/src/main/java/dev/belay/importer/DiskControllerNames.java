@@ -17,7 +17,7 @@ final class DiskControllerNames {
      * unknown.
      */
     static String normalize(String model, String fallback) {
-        var keyword = DescriptionValues.toKeyword(model);
+        var keyword = DescriptionValues.normalize(model);
         if (keyword.contains("virtio")) {
             return keyword.contains("scsi") ? VIRTIO_SCSI : VIRTIO;
         }

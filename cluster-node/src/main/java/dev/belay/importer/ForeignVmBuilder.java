@@ -87,11 +87,11 @@ final class ForeignVmBuilder {
     }
 
     /** Rejects a logical sector size other than 512. An unspecified size is accepted. */
-    static void checkSectorSize(String diskLabel, String bytes) {
-        if (!bytes.isEmpty() && !bytes.equals("512")) {
+    static void checkSectorSize(String diskLabel, String sectorBytes) {
+        if (!sectorBytes.isEmpty() && !sectorBytes.equals("512")) {
             throw new ImportException(
                     "%s has logical sectors of %s bytes, but Belay's disks have 512."
-                            .formatted(diskLabel, DescriptionValues.toDisplayText(bytes, 20)),
+                            .formatted(diskLabel, DescriptionValues.toDisplayText(sectorBytes, 20)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }
     }
@@ -128,8 +128,8 @@ final class ForeignVmBuilder {
      */
     void xenFirmware(String type, String secureBoot) {
         boolean uefi =
-                DescriptionValues.requireOneOf(
-                                DescriptionValues.toKeyword(type), "firmware", "bios", "uefi")
+                DescriptionValues.requireEmptyOrOneOf(
+                                DescriptionValues.normalize(type), "firmware", "bios", "uefi")
                         .equals("uefi");
         boolean auto = secureBoot.equals("auto");
         firmware(uefi, uefi && !auto && DescriptionValues.parseFlag(secureBoot, "secureboot"));
@@ -138,7 +138,7 @@ final class ForeignVmBuilder {
                 "Secure Boot depends on the source's pool, and is turned off. To turn it on, set firmware: uefi-secure.");
     }
 
-    void checkBootOrder(Collection<String> devices, Predicate<String> exists) {
+    void warnAboutUnknownBootDevices(Collection<String> devices, Predicate<String> exists) {
         for (var device : devices) {
             warnIf(
                     !device.isEmpty() && !exists.test(device),
@@ -170,7 +170,7 @@ final class ForeignVmBuilder {
      */
     private void warnIfInvalid(String label, String text, Optional<String> parsed) {
         warnIf(
-                parsed.isEmpty() && !DescriptionValues.toKeyword(text).matches("[-0:{} ]*"),
+                parsed.isEmpty() && !DescriptionValues.normalize(text).matches("[-0:{} ]*"),
                 "The %s %s is invalid, so the VM gets a new one."
                         .formatted(label, DescriptionValues.quote(text)));
     }
@@ -231,7 +231,7 @@ final class ForeignVmBuilder {
         if (!vlan.isEmpty() && vlanId.isEmpty()) {
             throw DescriptionValues.invalidValue("VLAN ID", vlan);
         }
-        var sourceModel = DescriptionValues.toKeyword(model);
+        var sourceModel = DescriptionValues.normalize(model);
         nics.add(
                 new ForeignVm.Nic(
                         network,

@@ -21,11 +21,11 @@ final class GuestOsDetector {
     /** Returns the operating system of the first recognized label. */
     static Optional<GuestOs> fromLabels(String... labels) {
         for (var label : labels) {
-            var keyword = DescriptionValues.toKeyword(label);
-            if (WINDOWS.matcher(keyword).find()) {
+            var normalizedLabel = DescriptionValues.normalize(label);
+            if (WINDOWS.matcher(normalizedLabel).find()) {
                 return Optional.of(GuestOs.WINDOWS);
             }
-            if (LINUX.matcher(keyword).find()) {
+            if (LINUX.matcher(normalizedLabel).find()) {
                 return Optional.of(GuestOs.LINUX);
             }
         }

@@ -26,57 +26,57 @@ import java.util.Set;
  * has to work with the drivers that the guest already has.
  */
 final class HardwareMapper {
-    private final ForeignVm vm;
+    private final ForeignVm sourceVm;
     private final VmName name;
     private final GuestOs guestOs;
     private final NetworkMapper networkMapper;
     private final List<String> summary = new ArrayList<>();
     private final Set<String> warnings;
 
-    HardwareMapper(ForeignVm vm, VmName name, GuestOs guestOs, NetworkMapper networkMapper) {
-        this.vm = vm;
+    HardwareMapper(ForeignVm sourceVm, VmName name, GuestOs guestOs, NetworkMapper networkMapper) {
+        this.sourceVm = sourceVm;
         this.name = name;
         this.guestOs = guestOs;
         this.networkMapper = networkMapper;
-        this.warnings = new LinkedHashSet<>(vm.warnings());
+        this.warnings = new LinkedHashSet<>(sourceVm.warnings());
     }
 
-    static void checkLimits(ForeignVm vm) {
-        int internalDisks = (vm.firmware() == Firmware.UEFI_SECURE ? 1 : 0) + (vm.tpm() ? 1 : 0);
-        int maxDisks = SpecReader.MAX_DISKS - internalDisks;
-        if (vm.disks().size() > maxDisks) {
-            var reason = internalDisks == 0 ? "" : ", because Secure Boot and a TPM use one each";
+    static void checkLimits(ForeignVm sourceVm) {
+        int reservedDiskCount = (sourceVm.firmware() == Firmware.UEFI_SECURE ? 1 : 0) + (sourceVm.tpm() ? 1 : 0);
+        int maxDisks = SpecReader.MAX_DISKS - reservedDiskCount;
+        if (sourceVm.disks().size() > maxDisks) {
+            var reason = reservedDiskCount == 0 ? "" : ", because Secure Boot and a TPM use one each";
             throw limitExceeded(
-                    vm,
-                    vm.disks().size() + " disks",
+                    sourceVm,
+                    sourceVm.disks().size() + " disks",
                     "at most " + maxDisks + reason,
                     "Detach disks");
         }
-        if (vm.nics().size() > SpecReader.MAX_NICS) {
+        if (sourceVm.nics().size() > SpecReader.MAX_NICS) {
             throw limitExceeded(
-                    vm,
-                    vm.nics().size() + " NICs",
+                    sourceVm,
+                    sourceVm.nics().size() + " NICs",
                     "at most " + SpecReader.MAX_NICS,
                     "Remove NICs");
         }
-        if (vm.cpus() < 1 || vm.cpus() > SpecReader.MAX_CPUS) {
+        if (sourceVm.cpus() < 1 || sourceVm.cpus() > SpecReader.MAX_CPUS) {
             throw limitExceeded(
-                    vm, vm.cpus() + " CPUs", "1 to " + SpecReader.MAX_CPUS, "Change the CPU count");
+                    sourceVm, sourceVm.cpus() + " CPUs", "1 to " + SpecReader.MAX_CPUS, "Change the CPU count");
         }
-        if (vm.memoryMiB() < SpecReader.MIN_MEMORY_MIB
-                || vm.memoryMiB() > SpecReader.MAX_MEMORY_MIB) {
+        if (sourceVm.memoryMiB() < SpecReader.MIN_MEMORY_MIB
+                || sourceVm.memoryMiB() > SpecReader.MAX_MEMORY_MIB) {
             throw limitExceeded(
-                    vm,
-                    formatSize(vm.memoryMiB()) + " of memory",
+                    sourceVm,
+                    formatSize(sourceVm.memoryMiB()) + " of memory",
                     formatSize(SpecReader.MIN_MEMORY_MIB)
                             + " to "
                             + formatSize(SpecReader.MAX_MEMORY_MIB),
                     "Change the memory size");
         }
-        for (var disk : vm.disks()) {
+        for (var disk : sourceVm.disks()) {
             if (sizeMiB(disk) > Amounts.MAX_DISK_MIB) {
                 throw limitExceeded(
-                        vm,
+                        sourceVm,
                         "a disk of %s (%s)"
                                 .formatted(
                                         formatSize(sizeMiB(disk)),
@@ -88,8 +88,8 @@ final class HardwareMapper {
     }
 
     private static ImportException limitExceeded(
-            ForeignVm vm, String actual, String limit, String remedy) {
-        var subject = vm.name().map(text -> "VM " + DescriptionValues.quote(text)).orElse("The VM");
+            ForeignVm sourceVm, String actual, String limit, String remedy) {
+        var subject = sourceVm.name().map(text -> "VM " + DescriptionValues.quote(text)).orElse("The VM");
         return new ImportException(
                 "%s has %s, but Belay supports %s.".formatted(subject, actual, limit),
                 remedy + " at the source, and export the VM again.");
@@ -101,37 +101,37 @@ final class HardwareMapper {
                         .formatted(
                                 name,
                                 isWindows() ? "Windows" : "Linux",
-                                switch (vm.firmware()) {
+                                switch (sourceVm.firmware()) {
                                     case BIOS -> "BIOS";
                                     case UEFI -> "UEFI";
                                     case UEFI_SECURE -> "UEFI with Secure Boot";
                                 },
-                                vm.tpm() ? ", TPM" : "",
-                                vm.cpus(),
-                                vm.cpus() == 1 ? "" : "s",
-                                formatSize(vm.memoryMiB())));
+                                sourceVm.tpm() ? ", TPM" : "",
+                                sourceVm.cpus(),
+                                sourceVm.cpus() == 1 ? "" : "s",
+                                formatSize(sourceVm.memoryMiB())));
         var disks = mapDisks();
         var nics = mapNics();
-        warnAboutFirmware();
+        warnAboutFirmwareAndTpm();
         if (isWindows()) {
             warnings.add(
                     "Windows keeps its clock in local time. Set timeZone if the guest's time zone differs from the servers'.");
         }
         var hardware =
-                Hardware.LEGACY
-                        .withTpm(Optional.of(vm.tpm()))
-                        .withUuid(vm.uuid().flatMap(DescriptionValues::parseUuid));
+                Hardware.UNSPECIFIED
+                        .withTpm(Optional.of(sourceVm.tpm()))
+                        .withUuid(sourceVm.uuid().flatMap(DescriptionValues::parseUuid));
         var spec =
-                VmSpec.of(name, (int) vm.memoryMiB())
-                        .withCpus(vm.cpus())
+                VmSpec.of(name, (int) sourceVm.memoryMiB())
+                        .withCpus(sourceVm.cpus())
                         .withGuestOs(guestOs)
-                        .withFirmware(vm.firmware())
-                        .withGuestAgent(vm.guestAgent())
+                        .withFirmware(sourceVm.firmware())
+                        .withGuestAgent(sourceVm.guestAgent())
                         .withLevel(ProtectionLevel.RESTART)
                         .withHardware(hardware)
                         .withDisks(disks)
                         .withNics(nics);
-        return new VmMapping(spec, vm.disks(), summary, List.copyOf(warnings));
+        return new VmMapping(spec, sourceVm.disks(), summary, List.copyOf(warnings));
     }
 
     private boolean isWindows() {
@@ -142,7 +142,7 @@ final class HardwareMapper {
         var disks = new ArrayList<DiskSpec>();
         var disksWithoutSataPort = new ArrayList<String>();
         int sataPortsNeeded = 0;
-        for (var disk : vm.disks()) {
+        for (var disk : sourceVm.disks()) {
             var diskName = "disk" + (disks.size() + 1);
             // Belay's virtio disks use virtio-blk. A Windows guest that used virtio-scsi may not
             // have that driver.
@@ -178,7 +178,7 @@ final class HardwareMapper {
         if (disks.isEmpty()) {
             warnings.add("The VM has no disks, so it has nothing to boot from.");
         } else {
-            warnAboutController(vm.disks().getFirst().controller());
+            warnAboutBootDiskController(sourceVm.disks().getFirst().controller());
         }
         if (!disksWithoutSataPort.isEmpty()) {
             warnings.add(
@@ -190,7 +190,7 @@ final class HardwareMapper {
         return disks;
     }
 
-    private void warnAboutController(String bootController) {
+    private void warnAboutBootDiskController(String bootController) {
         if (isWindows()
                 && !bootController.equals(DiskControllerNames.SATA)
                 && !bootController.equals(DiskControllerNames.VIRTIO)) {
@@ -211,7 +211,7 @@ final class HardwareMapper {
     private List<NicSpec> mapNics() {
         var nics = new ArrayList<NicSpec>();
         var usedMacs = new HashSet<String>();
-        for (var nic : vm.nics()) {
+        for (var nic : sourceVm.nics()) {
             var target = networkMapper.targetFor(nic.network()).orElseThrow();
             var originalMac =
                     nic.mac()
@@ -253,17 +253,17 @@ final class HardwareMapper {
         return nics;
     }
 
-    private void warnAboutFirmware() {
-        if (vm.tpm()) {
+    private void warnAboutFirmwareAndTpm() {
+        if (sourceVm.tpm()) {
             warnings.add(
                     "The TPM starts empty. If the guest uses %s, have the recovery key ready."
                             .formatted(isWindows() ? "BitLocker" : "disk encryption"));
         }
-        if (vm.firmware() != Firmware.BIOS) {
+        if (sourceVm.firmware() != Firmware.BIOS) {
             warnings.add(
                     "UEFI boot entries are not carried over. The guest boots only if its EFI partition has \\EFI\\BOOT\\BOOTX64.EFI.");
         }
-        if (vm.firmware() == Firmware.UEFI_SECURE) {
+        if (sourceVm.firmware() == Firmware.UEFI_SECURE) {
             warnings.add(
                     "Secure Boot excludes level system. To use that level, set firmware: uefi.");
         }

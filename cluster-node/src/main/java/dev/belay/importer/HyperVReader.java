@@ -2,7 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.DescriptionValues.firstNonEmpty;
 import static dev.belay.importer.DescriptionValues.isTrue;
-import static dev.belay.importer.DescriptionValues.toKeyword;
+import static dev.belay.importer.DescriptionValues.normalize;
 
 import java.util.Comparator;
 import java.util.HashMap;
@@ -27,7 +27,7 @@ final class HyperVReader {
     private HyperVReader() {}
 
     static ForeignVm read(ConfigNode configuration) {
-        if (!configuration.atPath("settings").has("memory")) {
+        if (!configuration.atPath("settings").hasChild("memory")) {
             throw new ImportException(
                     "The file does not contain the settings of a Hyper-V VM.",
                     "Specify the .vmcx or .xml file in the export's directory 'Virtual Machines'.");
@@ -45,7 +45,7 @@ final class HyperVReader {
                 isTrue(memory.text("dynamic_memory_enabled")),
                 "Dynamic memory is not supported, so the VM gets its startup memory. Increase memoryMiB if it needs more.");
         boolean uefi =
-                DescriptionValues.requireOneOf(
+                DescriptionValues.requireEmptyOrOneOf(
                                 root.text("properties", "subtype"), "subtype", "0", "1")
                         .equals("1");
         builder.firmware(
@@ -61,18 +61,18 @@ final class HyperVReader {
         readDrives(root.atPath(IDE_KEY), Optional.empty());
         int scsiControllerCount = 0;
         for (var device : devices(root)) {
-            if (device.has("MacAddress")) {
+            if (device.hasChild("MacAddress")) {
                 readNic(device, "synthetic");
-            } else if (device.has("ChannelInstanceGuid") || device.has("controller0")) {
+            } else if (device.hasChild("ChannelInstanceGuid") || device.hasChild("controller0")) {
                 // SCSI controllers are numbered consecutively, including those without drives. The
                 // floppy and IDE controllers look similar, but must not be counted.
                 boolean floppy = device.text("controller0", "drive0", "type").equals("VFD");
-                if (!floppy && !toKeyword(device.name()).equals(IDE_KEY)) {
+                if (!floppy && !normalize(device.name()).equals(IDE_KEY)) {
                     readDrives(device, Optional.of(scsiControllerCount++));
                 }
             }
             device.children().stream()
-                    .filter(child -> child.has("MacAddress"))
+                    .filter(child -> child.hasChild("MacAddress"))
                     .forEach(child -> readNic(child, "legacy"));
         }
         builder.warnIf(
@@ -89,13 +89,13 @@ final class HyperVReader {
     private static List<ConfigNode> devices(ConfigNode root) {
         var manifestEntryByDevice = new HashMap<String, String>();
         for (var entry : root.atPath("manifest").children()) {
-            manifestEntryByDevice.put("_" + toKeyword(entry.text("instance")) + "_", entry.name());
+            manifestEntryByDevice.put("_" + normalize(entry.text("instance")) + "_", entry.name());
         }
         return root.children().stream()
                 .filter(device -> device.name().startsWith("_"))
                 .sorted(
                         Comparator.comparing(device ->
-                                manifestEntryByDevice.getOrDefault(toKeyword(device.name()), "~")))
+                                manifestEntryByDevice.getOrDefault(normalize(device.name()), "~")))
                 .toList();
     }
 
@@ -133,7 +133,7 @@ final class HyperVReader {
 
     private void readDrive(ConfigNode drive, String slot, String controller) {
         var path = drive.text("pathname");
-        switch (toKeyword(drive.text("type"))) {
+        switch (normalize(drive.text("type"))) {
             case "vhd" -> {
                 if (!path.isEmpty()) {
                     readDisk(drive, slot, controller);
@@ -167,7 +167,7 @@ final class HyperVReader {
                         device.text("AltSwitchName"),
                         device.text("SwitchName"));
         var nic = builder.addNic(network, device.text("MacAddress"), model, "");
-        if (connection.has(VLAN_FEATURE)) {
+        if (connection.hasChild(VLAN_FEATURE)) {
             builder.warn(ImportWarnings.unreadableVlan(network));
         } else {
             builder.warn(
@@ -190,7 +190,7 @@ final class HyperVReader {
             }
         }
         for (var entry : root.atPath("manifest").children()) {
-            if (PASSTHROUGH_DEVICE.matcher(toKeyword(entry.text("name"))).find()) {
+            if (PASSTHROUGH_DEVICE.matcher(normalize(entry.text("name"))).find()) {
                 builder.warn(ImportWarnings.passthrough("host", entry.text("name")));
             }
         }

@@ -2,7 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.DescriptionValues.firstNonEmpty;
 import static dev.belay.importer.DescriptionValues.isTrue;
-import static dev.belay.importer.DescriptionValues.toKeyword;
+import static dev.belay.importer.DescriptionValues.normalize;
 import static java.util.stream.Collectors.joining;
 
 import dev.belay.model.spec.GuestOs;
@@ -38,7 +38,7 @@ final class LibvirtDomainReader {
         var cpus =
                 firstNonEmpty(domain.atPath("vcpu").attribute("current"), domain.text("vcpu"), "1");
         builder.cpus(DescriptionValues.parseAmount(cpus, 1, "CPU count"));
-        var memory = domain.find("memory").orElseGet(() -> domain.atPath("currentMemory"));
+        var memory = domain.findChild("memory").orElseGet(() -> domain.atPath("currentMemory"));
         builder.memory(memory.text(), bytesPerUnit(firstNonEmpty(memory.attribute("unit"), "KiB")));
         builder.guestOs(detectGuestOs(domain));
         builder.firmware(isUefi(os), hasSecureBoot(os));
@@ -46,21 +46,21 @@ final class LibvirtDomainReader {
                 !os.text("kernel").isEmpty(),
                 "The source boots a kernel from its host, which is not imported. Set kernel and initrd unless the first disk has a boot loader.");
         var devices = domain.atPath("devices");
-        builder.tpm(devices.has("tpm"));
+        builder.tpm(devices.hasChild("tpm"));
         builder.guestAgent(
-                devices.findAll("channel").stream()
+                devices.findChildren("channel").stream()
                         .map(channel -> channel.atPath("target").attribute("name"))
                         .anyMatch("org.qemu.guest_agent.0"::equals));
-        for (var controller : devices.findAll("controller")) {
+        for (var controller : devices.findChildren("controller")) {
             if (controller.attribute("type").equals("scsi")) {
                 scsiModelsByIndex.put(
                         firstNonEmpty(controller.attribute("index"), "0"),
                         controller.attribute("model"));
             }
         }
-        devices.findAll("disk").forEach(this::readDisk);
-        devices.findAll("interface").forEach(this::readNic);
-        for (var device : devices.findAll("hostdev")) {
+        devices.findChildren("disk").forEach(this::readDisk);
+        devices.findChildren("interface").forEach(this::readNic);
+        for (var device : devices.findChildren("hostdev")) {
             var kind =
                     switch (device.attribute("type")) {
                         case "usb" -> "USB";
@@ -70,15 +70,15 @@ final class LibvirtDomainReader {
                     };
             builder.warn(ImportWarnings.passthrough(kind, ""));
         }
-        for (var port : devices.findAll("serial")) {
+        for (var port : devices.findChildren("serial")) {
             var type = port.attribute("type");
             var target = firstNonEmpty(port.atPath("source").attribute("path"), type);
             builder.warnIf(
                     List.of("file", "dev", "pipe", "tcp", "udp").contains(type),
                     ImportWarnings.serialPort(target));
         }
-        builder.warnIf(devices.has("filesystem"), ImportWarnings.SHARED_DIRECTORY);
-        builder.warnIf(domain.has("commandline"), "The custom QEMU arguments are not imported.");
+        builder.warnIf(devices.hasChild("filesystem"), ImportWarnings.SHARED_DIRECTORY);
+        builder.warnIf(domain.hasChild("commandline"), "The custom QEMU arguments are not imported.");
         return builder.build();
     }
 
@@ -99,7 +99,7 @@ final class LibvirtDomainReader {
      * KiB} are 1024.
      */
     private static long bytesPerUnit(String text) {
-        var keyword = toKeyword(text);
+        var keyword = normalize(text);
         if (List.of("b", "byte", "bytes").contains(keyword)) {
             return 1;
         }
@@ -117,21 +117,21 @@ final class LibvirtDomainReader {
      * Windows guests use.
      */
     private static Optional<GuestOs> detectGuestOs(ConfigNode domain) {
-        var id = domain.atPath("metadata", "libosinfo", "os").attribute("id");
+        var osId = domain.atPath("metadata", "libosinfo", "os").attribute("id");
         return GuestOsDetector.fromLabels(
-                id, domain.atPath("features").has("hyperv") ? "windows" : "");
+                osId, domain.atPath("features").hasChild("hyperv") ? "windows" : "");
     }
 
     private static boolean isUefi(ConfigNode os) {
-        return DescriptionValues.requireOneOf(os.attribute("firmware"), "firmware", "bios", "efi")
+        return DescriptionValues.requireEmptyOrOneOf(os.attribute("firmware"), "firmware", "bios", "efi")
                         .equals("efi")
-                || DescriptionValues.requireOneOf(
+                || DescriptionValues.requireEmptyOrOneOf(
                                 os.atPath("loader").attribute("type"),
                                 "loader type",
                                 "rom",
                                 "pflash")
                         .equals("pflash")
-                || toKeyword(os.text("loader")).matches(".*(ovmf|edk2).*");
+                || normalize(os.text("loader")).matches(".*(ovmf|edk2).*");
     }
 
     /**
@@ -140,22 +140,22 @@ final class LibvirtDomainReader {
      */
     private static boolean hasSecureBoot(ConfigNode os) {
         var features = new HashMap<String, Boolean>();
-        for (var feature : os.atPath("firmware").findAll("feature")) {
+        for (var feature : os.atPath("firmware").findChildren("feature")) {
             features.put(
                     feature.attribute("name"),
                     DescriptionValues.parseFlag(
                             feature.attribute("enabled"), "a firmware feature"));
         }
-        var template =
-                toKeyword(DescriptionValues.fileName(os.atPath("nvram").attribute("template")));
-        boolean supported =
+        var nvramTemplate =
+                normalize(DescriptionValues.fileName(os.atPath("nvram").attribute("template")));
+        boolean hasFirmwareSupport =
                 features.getOrDefault(
                         "secure-boot",
                         DescriptionValues.parseFlag(
                                 os.atPath("loader").attribute("secure"), "secure"));
-        boolean keysEnrolled = template.contains("secboot") || template.matches(".*[.-]ms[.-].*");
+        boolean templateHasKeys = nvramTemplate.contains("secboot") || nvramTemplate.matches(".*[.-]ms[.-].*");
         return features.getOrDefault(
-                "enrolled-keys", template.isEmpty() ? supported : keysEnrolled);
+                "enrolled-keys", nvramTemplate.isEmpty() ? hasFirmwareSupport : templateHasKeys);
     }
 
     private void readDisk(ConfigNode disk) {
@@ -165,20 +165,20 @@ final class LibvirtDomainReader {
                         source.attribute("file"),
                         source.attribute("dev"),
                         source.attribute("volume"));
-        var device =
-                DescriptionValues.requireOneOf(
+        var deviceType =
+                DescriptionValues.requireEmptyOrOneOf(
                         disk.attribute("device"), "device", "disk", "lun", "cdrom", "floppy");
-        if (device.equals("cdrom") || device.equals("floppy")) {
+        if (deviceType.equals("cdrom") || deviceType.equals("floppy")) {
             var iso = firstNonEmpty(path, source.attribute("name"));
             builder.warnIf(
-                    device.equals("cdrom") && !iso.isEmpty(), ImportWarnings.attachedIso(iso));
+                    deviceType.equals("cdrom") && !iso.isEmpty(), ImportWarnings.attachedIso(iso));
             return;
         }
         // If the file is encrypted, or the disk is only a slice of the file, the user has to
         // convert it to a plain image.
         boolean needsConversion =
-                disk.has("encryption") || source.has("encryption") || source.has("slices");
-        var id =
+                disk.hasChild("encryption") || source.hasChild("encryption") || source.hasChild("slices");
+        var diskId =
                 builder.addDisk(
                         disk.atPath("target").attribute("dev"),
                         path.isEmpty() || needsConversion
@@ -192,23 +192,23 @@ final class LibvirtDomainReader {
                                         countBackingFiles(disk)),
                         controllerName(disk),
                         Optional.empty(),
-                        disk.find("boot")
+                        disk.findChild("boot")
                                 .map(boot ->
                                         DescriptionValues.parseAmount(
                                                 boot.attribute("order"), 1, "boot order")));
         ForeignVmBuilder.checkSectorSize(
-                "Disk " + id, disk.atPath("blockio").attribute("logical_block_size"));
+                "Disk " + diskId, disk.atPath("blockio").attribute("logical_block_size"));
         builder.warnIf(
                 needsConversion,
                 "Disk %s is encrypted, or is only a part of its file. The file given with --disk must be a plain copy."
-                        .formatted(id));
-        builder.warnIf(disk.has("shareable"), ImportWarnings.sharedDisk(id));
+                        .formatted(diskId));
+        builder.warnIf(disk.hasChild("shareable"), ImportWarnings.sharedDisk(diskId));
     }
 
     /** The recursion is bounded by {@link ConfigNode#MAX_DEPTH}. */
     private static int countBackingFiles(ConfigNode disk) {
-        var parent = disk.atPath("backingStore");
-        return parent.has("source") ? 1 + countBackingFiles(parent) : 0;
+        var backingStore = disk.atPath("backingStore");
+        return backingStore.hasChild("source") ? 1 + countBackingFiles(backingStore) : 0;
     }
 
     private static String describeExternalSource(ConfigNode disk) {
@@ -244,8 +244,8 @@ final class LibvirtDomainReader {
                     default -> "ide";
                 };
         var bus = firstNonEmpty(target.attribute("bus"), impliedBus);
-        var index = firstNonEmpty(disk.atPath("address").attribute("controller"), "0");
-        var model = bus.equals("scsi") ? scsiModelsByIndex.getOrDefault(index, "") : bus;
+        var controllerIndex = firstNonEmpty(disk.atPath("address").attribute("controller"), "0");
+        var model = bus.equals("scsi") ? scsiModelsByIndex.getOrDefault(controllerIndex, "") : bus;
         // Models such as "virtio-transitional" do not contain "scsi", so normalize() would mistake
         // them for virtio-blk.
         return bus.equals("scsi") && model.startsWith("virtio")
@@ -261,12 +261,12 @@ final class LibvirtDomainReader {
             return;
         }
         var source = device.atPath("source");
-        var tags = device.atPath("vlan").findAll("tag");
-        boolean trunk =
-                tags.size() > 1
-                        || (!tags.isEmpty() && isTrue(device.atPath("vlan").attribute("trunk")));
-        var vlans = tags.stream().map(tag -> tag.attribute("id")).collect(joining(", "));
-        var nic =
+        var vlanTags = device.atPath("vlan").findChildren("tag");
+        boolean isTrunk =
+                vlanTags.size() > 1
+                        || (!vlanTags.isEmpty() && isTrue(device.atPath("vlan").attribute("trunk")));
+        var vlans = vlanTags.stream().map(tag -> tag.attribute("id")).collect(joining(", "));
+        var nicLabel =
                 builder.addNic(
                         firstNonEmpty(
                                 source.attribute("network"),
@@ -274,13 +274,13 @@ final class LibvirtDomainReader {
                                 source.attribute("dev")),
                         device.atPath("mac").attribute("address"),
                         firstNonEmpty(device.atPath("model").attribute("type"), "rtl8139"),
-                        trunk ? "" : vlans);
-        builder.warnIf(trunk, ImportWarnings.vlanTrunk(nic, vlans));
+                        isTrunk ? "" : vlans);
+        builder.warnIf(isTrunk, ImportWarnings.vlanTrunk(nicLabel, vlans));
         builder.warnIf(
-                tags.isEmpty() && !source.attribute("portgroup").isEmpty(),
+                vlanTags.isEmpty() && !source.attribute("portgroup").isEmpty(),
                 ImportWarnings.possibleVlan(source.attribute("network")));
         builder.warnIf(
                 device.atPath("link").attribute("state").equals("down"),
-                ImportWarnings.disconnectedDevice(nic));
+                ImportWarnings.disconnectedDevice(nicLabel));
     }
 }

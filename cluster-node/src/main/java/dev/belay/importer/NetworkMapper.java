@@ -65,7 +65,7 @@ final class NetworkMapper {
     /**
      * Throws if a flag's SOURCE is not one of the given networks, because that is probably a typo.
      */
-    void rejectUnknownSources(Collection<String> networks) {
+    void rejectUnknownSourceNetworks(Collection<String> networks) {
         var unknownSources =
                 targetsBySource.keySet().stream()
                         .flatMap(Optional::stream)

@@ -9,7 +9,7 @@ final class OvfDialects {
 
     static String vmwareSetting(ConfigNode parent, String key) {
         for (var elementName : List.of("Config", "ExtraConfig")) {
-            for (var setting : parent.findAll(elementName)) {
+            for (var setting : parent.findChildren(elementName)) {
                 if (setting.attribute("key").equalsIgnoreCase(key)) {
                     return setting.attribute("value");
                 }
@@ -19,7 +19,7 @@ final class OvfDialects {
     }
 
     private static String xenSetting(ConfigNode hardware, String name) {
-        return hardware.findAll("VirtualSystemOtherConfigurationData").stream()
+        return hardware.findChildren("VirtualSystemOtherConfigurationData").stream()
                 .filter(setting -> setting.attribute("Name").equals(name))
                 .map(setting -> setting.text("Value"))
                 .findFirst()
@@ -27,8 +27,8 @@ final class OvfDialects {
     }
 
     /** Returns a value from one of XenCenter's lists, such as {@code firmware=uefi;order=dc}. */
-    static String xenOption(String list, String key) {
-        return Stream.of(list.split("[;,]", -1))
+    static String xenOption(String optionList, String key) {
+        return Stream.of(optionList.split("[;,]", -1))
                 .map(String::strip)
                 .filter(option -> option.startsWith(key + "="))
                 .map(option -> option.substring(key.length() + 1))
@@ -45,7 +45,7 @@ final class OvfDialects {
         var xenFirmware = xenOption(xenSetting(hardware, "HVM_boot_params"), "firmware");
         // oVirt's BiosType is 0 or 1 for BIOS, 2 for UEFI, and 3 for UEFI with Secure Boot.
         var ovirtBiosType =
-                DescriptionValues.requireOneOf(
+                DescriptionValues.requireEmptyOrOneOf(
                         virtualSystem.text("BiosType"), "BiosType", "0", "1", "2", "3");
         if (!xenFirmware.isEmpty()) {
             builder.xenFirmware(

@@ -3,7 +3,7 @@ package dev.belay.importer;
 import static dev.belay.importer.DescriptionValues.firstNonEmpty;
 import static dev.belay.importer.DescriptionValues.isFalse;
 import static dev.belay.importer.DescriptionValues.isTrue;
-import static dev.belay.importer.DescriptionValues.toKeyword;
+import static dev.belay.importer.DescriptionValues.normalize;
 
 import dev.belay.model.spec.GuestOs;
 import java.util.ArrayList;
@@ -24,7 +24,7 @@ final class OvfReader {
     private static final List<String> ITEM_ELEMENTS =
             List.of("Item", "StorageItem", "EthernetPortItem");
     private static final Pattern SPACE = Pattern.compile("\\s");
-    private static final Pattern POWER_UNIT = Pattern.compile("bytes?\\*(2|10)\\^(\\d{1,2})");
+    private static final Pattern EXPONENT_UNIT = Pattern.compile("bytes?\\*(2|10)\\^(\\d{1,2})");
     private static final Pattern RESOURCE_REFERENCE =
             Pattern.compile("(?:ovf:)?/{0,2}(disk|file)/(.{1,1024})");
 
@@ -48,8 +48,8 @@ final class OvfReader {
      *     {@code specific} omits
      */
     private record Item(ConfigNode specific, ConfigNode general) {
-        String get(String field) {
-            return firstNonEmpty(specific.text(field), general.text(field));
+        String field(String name) {
+            return firstNonEmpty(specific.text(name), general.text(name));
         }
 
         String vmwareSetting(String key) {
@@ -59,22 +59,22 @@ final class OvfReader {
         }
 
         long positionOnController() {
-            var xenDevice = OvfDialects.xenOption(get("Connection"), "device");
-            return DescriptionValues.parseNumber(firstNonEmpty(xenDevice, get("AddressOnParent")))
+            var xenDevice = OvfDialects.xenOption(field("Connection"), "device");
+            return DescriptionValues.parseNumber(firstNonEmpty(xenDevice, field("AddressOnParent")))
                     .orElse(0L);
         }
     }
 
     private OvfReader(ConfigNode envelope) {
         envelope.atPath("References")
-                .findAll("File")
+                .findChildren("File")
                 .forEach(file -> files.put(file.attribute("id"), file));
         envelope.atPath("DiskSection")
-                .findAll("Disk")
+                .findChildren("Disk")
                 .forEach(disk -> disks.put(disk.attribute("diskId"), disk));
         var options = envelope.atPath("DeploymentOptionSection");
         defaultConfiguration =
-                options.findAll("Configuration").stream()
+                options.findChildren("Configuration").stream()
                         .filter(option -> isTrue(option.attribute("default")))
                         .findFirst()
                         .orElseGet(() -> options.atPath("Configuration"))
@@ -103,26 +103,26 @@ final class OvfReader {
 
     /** The recursion is bounded by {@link ConfigNode#MAX_DEPTH}. */
     private void collectVmsAndProperties(ConfigNode parent) {
-        parent.findAll("ProductSection").forEach(this::collectProperties);
-        for (var item : parent.atPath("StartupSection").findAll("Item")) {
+        parent.findChildren("ProductSection").forEach(this::collectProperties);
+        for (var item : parent.atPath("StartupSection").findChildren("Item")) {
             DescriptionValues.parseNumber(item.attribute("order"))
                     .ifPresent(order -> startOrderByVmId.put(item.attribute("id"), order));
         }
-        for (var virtualSystem : parent.findAll("VirtualSystem")) {
+        for (var virtualSystem : parent.findChildren("VirtualSystem")) {
             virtualSystems.add(virtualSystem);
             ForeignVmBuilder.checkVmCount(virtualSystems.size());
-            virtualSystem.findAll("ProductSection").forEach(this::collectProperties);
+            virtualSystem.findChildren("ProductSection").forEach(this::collectProperties);
         }
-        parent.findAll("VirtualSystemCollection").forEach(this::collectVmsAndProperties);
+        parent.findChildren("VirtualSystemCollection").forEach(this::collectVmsAndProperties);
     }
 
     private void collectProperties(ConfigNode section) {
         var prefix = DescriptionValues.truncate(section.attribute("class"), 100);
         var suffix = DescriptionValues.truncate(section.attribute("instance"), 100);
-        for (var property : section.findAll("Property")) {
+        for (var property : section.findChildren("Property")) {
             if (isInDefaultConfiguration(property)) {
                 var value =
-                        property.findAll("Value").stream()
+                        property.findChildren("Value").stream()
                                 .filter(this::isInDefaultConfiguration)
                                 .findFirst();
                 properties.putIfAbsent(
@@ -135,8 +135,8 @@ final class OvfReader {
     }
 
     private boolean isInDefaultConfiguration(ConfigNode node) {
-        var names = node.attribute("configuration");
-        return names.isEmpty() || SPACE.splitAsStream(names).anyMatch(defaultConfiguration::equals);
+        var configurationIds = node.attribute("configuration");
+        return configurationIds.isEmpty() || SPACE.splitAsStream(configurationIds).anyMatch(defaultConfiguration::equals);
     }
 
     private long startOrder(ConfigNode virtualSystem) {
@@ -159,7 +159,7 @@ final class OvfReader {
                         OvfDialects.vmwareSetting(hardware, "uuid"),
                         virtualBoxHardware.attribute("uuid"),
                         virtualBoxMachine.attribute("uuid")));
-        var tpm = toKeyword(virtualBoxHardware.atPath("TrustedPlatformModule").attribute("type"));
+        var tpm = normalize(virtualBoxHardware.atPath("TrustedPlatformModule").attribute("type"));
         builder.tpm(!tpm.isEmpty() && !tpm.equals("none"));
         readDevices(builder, virtualSystem);
         builder.startOrder(startOrder(virtualSystem));
@@ -198,12 +198,12 @@ final class OvfReader {
                 continue;
             }
             var id = node.text("InstanceID");
-            boolean specific = !node.attribute("configuration").isEmpty();
+            boolean isSpecific = !node.attribute("configuration").isEmpty();
             var generalIndex = generalItemIndexes.get(id);
-            if (specific && generalIndex != null) {
+            if (isSpecific && generalIndex != null) {
                 items.set(generalIndex, new Item(node, items.get(generalIndex).general()));
             } else {
-                if (!specific && !id.isEmpty()) {
+                if (!isSpecific && !id.isEmpty()) {
                     generalItemIndexes.put(id, items.size());
                 }
                 items.add(new Item(node, node));
@@ -217,32 +217,32 @@ final class OvfReader {
         var items = items(hardware);
         var drivesByController = new LinkedHashMap<String, List<Item>>();
         var virtualBoxAdapters =
-                virtualSystem.atPath("Machine", "Hardware", "Network").findAll("Adapter").stream()
+                virtualSystem.atPath("Machine", "Hardware", "Network").findChildren("Adapter").stream()
                         .filter(adapter -> isTrue(adapter.attribute("enabled")))
                         .iterator();
         boolean isVirtualBox =
-                toKeyword(hardware.text("System", "VirtualSystemType")).startsWith("virtualbox");
+                normalize(hardware.text("System", "VirtualSystemType")).startsWith("virtualbox");
         for (var item : items) {
-            var subtype = toKeyword(item.get("ResourceSubType"));
-            switch (item.get("ResourceType")) {
+            var subtype = normalize(item.field("ResourceSubType"));
+            switch (item.field("ResourceType")) {
                 case "3" ->
                         builder.cpus(DescriptionValues.parseAmount(quantity(item), 1, "CPU count"));
                 case "4" ->
                         builder.memory(
                                 quantity(item),
-                                bytesPerUnit(firstNonEmpty(item.get("AllocationUnits"), "MB")));
+                                bytesPerUnit(firstNonEmpty(item.field("AllocationUnits"), "MB")));
                 case "10" -> {
-                    var mac =
+                    var virtualBoxMac =
                             virtualBoxAdapters.hasNext()
                                     ? virtualBoxAdapters.next().attribute("MACAddress")
                                     : "";
-                    var network = item.get("Connection");
+                    var network = item.field("Connection");
                     var nic =
                             builder.addNic(
                                     network,
                                     // MACAddress takes precedence, because oVirt uses Address for
                                     // the PCI address.
-                                    firstNonEmpty(item.get("MACAddress"), item.get("Address"), mac),
+                                    firstNonEmpty(item.field("MACAddress"), item.field("Address"), virtualBoxMac),
                                     OvfDialects.nicModel(subtype),
                                     "");
                     builder.warnIf(
@@ -251,11 +251,11 @@ final class OvfReader {
                     builder.warnIf(
                             isFalse(
                                     firstNonEmpty(
-                                            item.get("Linked"), item.get("AutomaticAllocation"))),
+                                            item.field("Linked"), item.field("AutomaticAllocation"))),
                             ImportWarnings.disconnectedDevice(nic));
                 }
                 case "15", "16" ->
-                        findIsoFile(item.get("HostResource"))
+                        findIsoFile(item.field("HostResource"))
                                 .ifPresent(file ->
                                         builder.warn(
                                                 ImportWarnings.attachedIso(
@@ -264,17 +264,17 @@ final class OvfReader {
                 default -> {
                     if (isDisk(item)) {
                         drivesByController
-                                .computeIfAbsent(item.get("Parent"), _ -> new ArrayList<>())
+                                .computeIfAbsent(item.field("Parent"), _ -> new ArrayList<>())
                                 .add(item);
-                    } else if (subtype.equals("vmware.vtpm") || item.get("Type").equals("tpm")) {
+                    } else if (subtype.equals("vmware.vtpm") || item.field("Type").equals("tpm")) {
                         builder.tpm(true);
                     } else if (subtype.startsWith("vmware.pci.passthrough")) {
-                        builder.warn(ImportWarnings.passthrough("PCI", item.get("ElementName")));
+                        builder.warn(ImportWarnings.passthrough("PCI", item.field("ElementName")));
                     } else if (subtype.equals("vmware.nvdimm.device")) {
                         builder.warn("Persistent memory (NVDIMM) and its data are not imported.");
                     } else if (hostResource(item).contains("disk/")) {
                         throw DescriptionValues.invalidValue(
-                                "resource type for a disk", item.get("ResourceType"));
+                                "resource type for a disk", item.field("ResourceType"));
                     }
                 }
             }
@@ -283,7 +283,7 @@ final class OvfReader {
     }
 
     private boolean isDisk(Item item) {
-        var type = item.get("ResourceType");
+        var type = item.field("ResourceType");
         return type.equals("17")
                 || type.equals("31")
                 || (type.equals("19") && !hostResource(item).isEmpty());
@@ -294,9 +294,9 @@ final class OvfReader {
      * item the same ID as its disk instead.
      */
     private String hostResource(Item item) {
-        var id = item.get("InstanceID");
-        boolean hasDiskWithSameId = item.get("ResourceType").equals("19") && disks.containsKey(id);
-        return firstNonEmpty(item.get("HostResource"), hasDiskWithSameId ? "/disk/" + id : "");
+        var id = item.field("InstanceID");
+        boolean hasDiskWithSameId = item.field("ResourceType").equals("19") && disks.containsKey(id);
+        return firstNonEmpty(item.field("HostResource"), hasDiskWithSameId ? "/disk/" + id : "");
     }
 
     private void readDisks(
@@ -304,29 +304,29 @@ final class OvfReader {
             ConfigNode virtualSystem,
             List<Item> items,
             Map<String, List<Item>> drivesByController) {
-        var controllers = new HashMap<String, String>();
+        var controllerNames = new HashMap<String, String>();
         items.forEach(item ->
                 controllerName(item)
-                        .ifPresent(name -> controllers.put(item.get("InstanceID"), name)));
-        var bootOrder = new HashMap<String, Long>();
-        for (var entry : virtualSystem.findAll("BootOrderSection")) {
-            bootOrder.putIfAbsent(entry.attribute("instanceId"), (long) bootOrder.size());
+                        .ifPresent(name -> controllerNames.put(item.field("InstanceID"), name)));
+        var bootPositions = new HashMap<String, Long>();
+        for (var entry : virtualSystem.findChildren("BootOrderSection")) {
+            bootPositions.putIfAbsent(entry.attribute("instanceId"), (long) bootPositions.size());
         }
-        drivesByController.forEach((parent, drives) -> {
+        drivesByController.forEach((controllerId, drives) -> {
             drives.sort(Comparator.comparingLong(Item::positionOnController));
             for (var item : drives) {
                 readDisk(
                         builder,
                         item,
-                        controllers.getOrDefault(parent, "unknown"),
-                        Optional.ofNullable(bootOrder.get(item.get("InstanceID"))));
+                        controllerNames.getOrDefault(controllerId, "unknown"),
+                        Optional.ofNullable(bootPositions.get(item.field("InstanceID"))));
             }
         });
     }
 
     private static Optional<String> controllerName(Item item) {
-        var subtype = item.get("ResourceSubType");
-        return switch (item.get("ResourceType")) {
+        var subtype = item.field("ResourceSubType");
+        return switch (item.field("ResourceType")) {
             case "5" -> Optional.of(DiskControllerNames.IDE);
             case "6" ->
                     Optional.of(DiskControllerNames.normalize(subtype, DiskControllerNames.SCSI));
@@ -336,7 +336,7 @@ final class OvfReader {
     }
 
     private String quantity(Item item) {
-        return resolveProperty(item.get("VirtualQuantity"));
+        return resolveProperty(item.field("VirtualQuantity"));
     }
 
     /** Replaces {@code ${key}} with the property's default value. */
@@ -351,11 +351,11 @@ final class OvfReader {
      * likewise for other units.
      */
     private static long bytesPerUnit(String text) {
-        var keyword = toKeyword(text).replace(" ", "");
-        var power = POWER_UNIT.matcher(keyword);
-        if (power.matches()) {
-            long base = Long.parseLong(power.group(1));
-            int exponent = Integer.parseInt(power.group(2));
+        var keyword = normalize(text).replace(" ", "");
+        var exponentMatcher = EXPONENT_UNIT.matcher(keyword);
+        if (exponentMatcher.matches()) {
+            long base = Long.parseLong(exponentMatcher.group(1));
+            int exponent = Integer.parseInt(exponentMatcher.group(2));
             if (exponent <= (base == 2 ? 62 : 18)) {
                 return Math.powExact(base, exponent);
             }
@@ -380,16 +380,16 @@ final class OvfReader {
     }
 
     private void readDisk(
-            ForeignVmBuilder builder, Item item, String controller, Optional<Long> bootOrder) {
+            ForeignVmBuilder builder, Item item, String controller, Optional<Long> bootPosition) {
         var resource = hostResource(item);
         if (resource.isEmpty() && !quantity(item).isEmpty()) {
             // An item without a resource describes a new, empty disk of this size.
             long size =
                     DescriptionValues.parseAmount(
-                            quantity(item), bytesPerUnit(item.get("AllocationUnits")), "disk size");
-            var slot = "disk" + item.get("InstanceID");
+                            quantity(item), bytesPerUnit(item.field("AllocationUnits")), "disk size");
+            var slot = "disk" + item.field("InstanceID");
             builder.addDisk(
-                    slot, new ForeignVm.BlankDisk(), controller, Optional.of(size), bootOrder);
+                    slot, new ForeignVm.BlankDisk(), controller, Optional.of(size), bootPosition);
             return;
         }
         var reference = RESOURCE_REFERENCE.matcher(resource);
@@ -412,13 +412,13 @@ final class OvfReader {
                         : diskLocation(
                                 requireDeclared(files, "file", fileId), disk.attribute("format"));
         var capacity = resolveProperty(disk.attribute("capacity"));
-        long unit = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
+        long unitBytes = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
         // An image file records its own size, so only an empty disk requires a declared capacity.
         boolean hasSize =
                 fileId.isEmpty() || DescriptionValues.parseNumber(capacity).orElse(0L) > 0;
         var size =
                 hasSize
-                        ? Optional.of(DescriptionValues.parseAmount(capacity, unit, "disk size"))
+                        ? Optional.of(DescriptionValues.parseAmount(capacity, unitBytes, "disk size"))
                         : Optional.<Long>empty();
         var bus = disk.attribute("disk-interface");
         var diskId =
@@ -427,15 +427,15 @@ final class OvfReader {
                         location,
                         DiskControllerNames.normalize(bus, firstNonEmpty(bus, controller)),
                         size,
-                        OvfDialects.isBootDisk(disk) ? Optional.of(-1L) : bootOrder);
+                        OvfDialects.isBootDisk(disk) ? Optional.of(-1L) : bootPosition);
         builder.warnIf(
-                isFalse(item.get("IsPlugged")),
+                isFalse(item.field("IsPlugged")),
                 ImportWarnings.disconnectedDevice("Disk " + diskId));
-        if (toKeyword(item.vmwareSetting("virtualDiskFormat")).equals("native_4k")) {
+        if (normalize(item.vmwareSetting("virtualDiskFormat")).equals("native_4k")) {
             ForeignVmBuilder.checkSectorSize("Disk " + diskId, "4096");
         }
         builder.warnIf(
-                toKeyword(item.vmwareSetting("backing.sharing")).contains("multiwriter"),
+                normalize(item.vmwareSetting("backing.sharing")).contains("multiwriter"),
                 ImportWarnings.sharedDisk(diskId));
     }
 
@@ -457,10 +457,10 @@ final class OvfReader {
         if (!List.of("", "identity", "gzip").contains(compression)) {
             throw DescriptionValues.invalidValue("compression", compression);
         }
-        if (toKeyword(href).contains("://")) {
+        if (normalize(href).contains("://")) {
             return new ForeignVm.ExternalDisk(href);
         }
-        var uri = toKeyword(formatUri);
+        var uri = normalize(formatUri);
         var format = List.of("vmdk", "qcow2").stream().filter(uri::contains).findFirst();
         // The size attribute is the file length only for VMDK files. For other formats, oVirt and
         // XenCenter report the space that the disk used before the export.

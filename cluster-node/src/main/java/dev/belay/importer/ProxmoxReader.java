@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * sections hold only snapshots and pending changes.
  */
 final class ProxmoxReader {
-    private static final Pattern TYPICAL_SETTING =
+    private static final Pattern IDENTIFYING_SETTING =
             Pattern.compile(
                     "(memory|cores|sockets|ostype|smbios1|vmgenid|scsihw|bootdisk"
                             + "|(ide|sata|scsi|virtio|net|efidisk)\\d{1,3}):[ \\t]*+\\S");
@@ -45,7 +45,7 @@ final class ProxmoxReader {
 
     static boolean matches(String text) {
         return linesBeforeFirstSection(text)
-                .anyMatch(line -> TYPICAL_SETTING.matcher(line).lookingAt());
+                .anyMatch(line -> IDENTIFYING_SETTING.matcher(line).lookingAt());
     }
 
     private static Stream<String> linesBeforeFirstSection(String text) {
@@ -69,7 +69,7 @@ final class ProxmoxReader {
         return reader.readVm();
     }
 
-    private String get(String key) {
+    private String setting(String key) {
         return settings.getOrDefault(key, "");
     }
 
@@ -86,11 +86,11 @@ final class ProxmoxReader {
     }
 
     private Options options(String key) {
-        if (get(key).length() > MAX_OPTIONS_LENGTH) {
-            throw DescriptionValues.invalidValue("value for " + key, get(key));
+        if (setting(key).length() > MAX_OPTIONS_LENGTH) {
+            throw DescriptionValues.invalidValue("value for " + key, setting(key));
         }
         var values = new LinkedHashMap<String, String>();
-        for (var option : get(key).split(",", -1)) {
+        for (var option : setting(key).split(",", -1)) {
             int separator = option.indexOf('=');
             values.putIfAbsent(
                     option.substring(0, Math.max(0, separator)).strip(),
@@ -103,31 +103,31 @@ final class ProxmoxReader {
         if (settings.containsKey("rootfs")) {
             throw ForeignVmBuilder.containerError();
         }
-        if (!firstNonEmpty(get("arch"), "x86_64").equals("x86_64")) {
-            throw ForeignVmBuilder.unsupportedArchitectureError(get("arch"));
+        if (!firstNonEmpty(setting("arch"), "x86_64").equals("x86_64")) {
+            throw ForeignVmBuilder.unsupportedArchitectureError(setting("arch"));
         }
-        builder.name(get("name"));
+        builder.name(setting("name"));
         long sockets =
                 DescriptionValues.parseAmount(
-                        firstNonEmpty(get("sockets"), "1"), 1, "socket count");
+                        firstNonEmpty(setting("sockets"), "1"), 1, "socket count");
         long cpus =
                 DescriptionValues.parseAmount(
-                        firstNonEmpty(get("cores"), "1"), sockets, "CPU count");
+                        firstNonEmpty(setting("cores"), "1"), sockets, "CPU count");
         builder.cpus(
-                get("vcpus").isEmpty()
+                setting("vcpus").isEmpty()
                         ? cpus
-                        : DescriptionValues.parseAmount(get("vcpus"), 1, "CPU count"));
+                        : DescriptionValues.parseAmount(setting("vcpus"), 1, "CPU count"));
         builder.memory(
                 firstNonEmpty(options("memory").mainValue("current"), "512"),
                 DescriptionValues.MIB);
-        builder.guestOs(detectGuestOs(get("ostype")));
+        builder.guestOs(detectGuestOs(setting("ostype")));
         builder.firmware(
-                DescriptionValues.requireOneOf(get("bios"), "bios", "seabios", "ovmf")
+                DescriptionValues.requireEmptyOrOneOf(setting("bios"), "bios", "seabios", "ovmf")
                         .equals("ovmf"),
                 DescriptionValues.parseFlag(
                         options("efidisk0").get("pre-enrolled-keys"), "pre-enrolled-keys"));
         SECTOR_SIZE
-                .matcher(get("args"))
+                .matcher(setting("args"))
                 .results()
                 .forEach(matcher ->
                         ForeignVmBuilder.checkSectorSize("A disk in args", matcher.group(1)));
@@ -135,9 +135,9 @@ final class ProxmoxReader {
         builder.uuid(options("smbios1").get("uuid"));
         builder.guestAgent(
                 DescriptionValues.parseFlag(options("agent").mainValue("enabled"), "agent"));
-        var order = firstNonEmpty(options("boot").get("order"), get("bootdisk"));
-        var bootOrder = List.of(DescriptionValues.truncate(order, 1000).split(";", -1));
-        builder.checkBootOrder(bootOrder, settings::containsKey);
+        var bootOrderText = firstNonEmpty(options("boot").get("order"), setting("bootdisk"));
+        var bootOrder = List.of(DescriptionValues.truncate(bootOrderText, 1000).split(";", -1));
+        builder.warnAboutUnknownBootDevices(bootOrder, settings::containsKey);
         settings.keySet().stream()
                 .sorted()
                 .map(DEVICE::matcher)
@@ -159,11 +159,11 @@ final class ProxmoxReader {
         return builder.build();
     }
 
-    private static Optional<GuestOs> detectGuestOs(String type) {
-        if (type.equals("l24") || type.equals("l26")) {
+    private static Optional<GuestOs> detectGuestOs(String osType) {
+        if (osType.equals("l24") || osType.equals("l26")) {
             return Optional.of(GuestOs.LINUX);
         }
-        return type.startsWith("w") ? Optional.of(GuestOs.WINDOWS) : Optional.empty();
+        return osType.startsWith("w") ? Optional.of(GuestOs.WINDOWS) : Optional.empty();
     }
 
     private void readDevice(String key, String kind, List<String> bootOrder) {
@@ -184,7 +184,7 @@ final class ProxmoxReader {
         }
     }
 
-    private void readDrive(String key, String bus, Options options, long bootRank) {
+    private void readDrive(String key, String bus, Options options, long bootPosition) {
         var volume = firstNonEmpty(options.mainValue("file"), options.get("volume"));
         if (volume.matches(".*[:/](vm-\\d+-)?cloudinit(\\.\\w+)?")) {
             builder.warn(
@@ -193,12 +193,12 @@ final class ProxmoxReader {
         }
         boolean hasNoImage = volume.equals("none") || volume.equals("cdrom");
         if (hasNoImage
-                || DescriptionValues.requireOneOf(options.get("media"), "media", "disk", "cdrom")
+                || DescriptionValues.requireEmptyOrOneOf(options.get("media"), "media", "disk", "cdrom")
                         .equals("cdrom")) {
             builder.warnIf(!hasNoImage, ImportWarnings.attachedIso(volume));
             return;
         }
-        var model = bus.equals("scsi") ? firstNonEmpty(get("scsihw"), "lsi") : bus;
+        var model = bus.equals("scsi") ? firstNonEmpty(setting("scsihw"), "lsi") : bus;
         builder.addDisk(
                 key,
                 volume.startsWith("/")
@@ -206,7 +206,7 @@ final class ProxmoxReader {
                         : new ForeignVm.ProxmoxVolume(volume),
                 DiskControllerNames.normalize(model, DiskControllerNames.SCSI),
                 parseSize(options.get("size")),
-                Optional.of(bootRank).filter(rank -> rank >= 0));
+                Optional.of(bootPosition).filter(position -> position >= 0));
     }
 
     /**
@@ -218,7 +218,7 @@ final class ProxmoxReader {
         String[] supportedFormats = {"raw", "qcow2", "qcow", "qed", "vmdk"};
         return Optional.of(
                         firstNonEmpty(
-                                DescriptionValues.requireOneOf(
+                                DescriptionValues.requireEmptyOrOneOf(
                                         options.get("format"), "format", supportedFormats),
                                 impliedFormat))
                 .filter(List.of(supportedFormats)::contains);
@@ -240,7 +240,7 @@ final class ProxmoxReader {
         if (bytes.toBigInteger().bitLength() >= Long.SIZE) {
             throw DescriptionValues.invalidValue("disk size", text);
         }
-        return Optional.of(bytes.longValue()).filter(count -> count > 0);
+        return Optional.of(bytes.longValue()).filter(size -> size > 0);
     }
 
     /**
@@ -253,7 +253,7 @@ final class ProxmoxReader {
                         .filter(key -> NIC_MODEL.matcher(key).matches())
                         .findFirst()
                         .orElse(firstNonEmpty(options.mainValue("model"), "unknown"));
-        var nic =
+        var nicLabel =
                 builder.addNic(
                         options.get("bridge"),
                         firstNonEmpty(options.get("macaddr"), options.get(model)),
@@ -262,9 +262,9 @@ final class ProxmoxReader {
         builder.warnIf(
                 isTrue(options.get("firewall")),
                 "The Proxmox firewall rules of %s are not imported. Belay does not filter guest traffic."
-                        .formatted(nic));
+                        .formatted(nicLabel));
         var trunks = options.get("trunks");
-        builder.warnIf(!trunks.isEmpty(), ImportWarnings.vlanTrunk(nic, trunks.replace(";", ", ")));
-        builder.warnIf(isTrue(options.get("link_down")), ImportWarnings.disconnectedDevice(nic));
+        builder.warnIf(!trunks.isEmpty(), ImportWarnings.vlanTrunk(nicLabel, trunks.replace(";", ", ")));
+        builder.warnIf(isTrue(options.get("link_down")), ImportWarnings.disconnectedDevice(nicLabel));
     }
 }

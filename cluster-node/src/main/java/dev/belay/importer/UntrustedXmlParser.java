@@ -39,14 +39,14 @@ final class UntrustedXmlParser {
                         "The XML has a DOCTYPE, which is not allowed because its entities can read other files.",
                         "Remove the DOCTYPE and its entities, or export the VM again.");
             }
-            var line =
+            var lineSuffix =
                     e instanceof SAXParseException parseError && parseError.getLineNumber() > 0
                             ? " at line " + parseError.getLineNumber()
                             : "";
             throw new ImportException(
                     "The XML is truncated or malformed%s (%s)."
                             .formatted(
-                                    line,
+                                    lineSuffix,
                                     DescriptionValues.toDisplayText(reason, 120)
                                             .replaceFirst("\\.$", "")),
                     DescriptionValues.REMEDY_EXPORT_AGAIN);
@@ -99,7 +99,7 @@ final class UntrustedXmlParser {
                         "Export fewer VMs at a time.");
             }
             var node = new ConfigNode(stripPrefix(name), attributes(saxAttributes));
-            (openElements.isEmpty() ? document : openElements.getLast()).add(node);
+            (openElements.isEmpty() ? document : openElements.getLast()).addChild(node);
             openElements.addLast(node);
             text.setLength(0);
         }

@@ -25,14 +25,14 @@ public final class VmDescriptionParser {
      *
      * @throws ImportException if the content is not a VM description or cannot be imported
      */
-    public static List<ForeignVm> read(byte[] content) {
+    public static List<ForeignVm> parse(byte[] content) {
         if (content.length > MAX_BYTES) {
             throw new ImportException(
                     "The file is larger than %d MiB, so it is not a VM description."
                             .formatted(MAX_BYTES / DescriptionValues.MIB),
                     "Specify the VM's description, or export fewer VMs at a time. For a disk alone, use belay image add.");
         }
-        if (VmcxParser.matches(content)) {
+        if (VmcxParser.isVmcx(content)) {
             return List.of(HyperVReader.read(VmcxParser.parse(content)));
         }
         var charset = detectCharset(content);
@@ -94,7 +94,7 @@ public final class VmDescriptionParser {
         // The declaration was readable as ASCII, so the file is not UTF-16 even if it claims to be.
         if (prefix.startsWith("\u00ef\u00bb\u00bf")
                 || !declaration.find()
-                || DescriptionValues.toKeyword(declaration.group(1)).startsWith("utf")) {
+                || DescriptionValues.normalize(declaration.group(1)).startsWith("utf")) {
             return UTF_8;
         }
         try {

@@ -2,7 +2,7 @@ package dev.belay.importer;
 
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.spec.LabelReader;
+import dev.belay.spec.VmMetadataReader;
 import java.text.Normalizer;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -56,7 +56,7 @@ public record VmMapping(
                         .map(ForeignVm.Nic::network)
                         .distinct()
                         .toList();
-        networkMapper.rejectUnknownSources(usedNetworks);
+        networkMapper.rejectUnknownSourceNetworks(usedNetworks);
         var names =
                 IntStream.range(0, vms.size()).mapToObj(i -> chooseName(vms, i, options)).toList();
         var problems = new ArrayList<String>();
@@ -104,11 +104,11 @@ public record VmMapping(
                             .toList();
             var dependencies =
                     earlierVms.subList(
-                            Math.max(0, earlierVms.size() - LabelReader.MAX_ENTRIES),
+                            Math.max(0, earlierVms.size() - VmMetadataReader.MAX_LIST_ENTRIES),
                             earlierVms.size());
             mappings.add(
                     new VmMapping(
-                            mapping.spec().withAfter(dependencies),
+                            mapping.spec().withStartAfter(dependencies),
                             mapping.sourceDisks(),
                             mapping.summary(),
                             mapping.warnings()));

@@ -51,7 +51,7 @@ final class VmcxParser {
      */
     private long remainingByteBudget;
 
-    private record Table(int sequence, ByteBuffer bytes) {}
+    private record Table(int sequenceNumber, ByteBuffer bytes) {}
 
     private record Key(long parentId, ConfigNode node) {}
 
@@ -60,7 +60,7 @@ final class VmcxParser {
         remainingByteBudget = content.length;
     }
 
-    static boolean matches(byte[] content) {
+    static boolean isVmcx(byte[] content) {
         return content.length >= 4 && new VmcxParser(content).file.getInt(0) == SIGNATURE;
     }
 
@@ -120,7 +120,7 @@ final class VmcxParser {
                 u16(header, 2),
                 new Table(u16(header, 4), bytes),
                 (existing, candidate) ->
-                        candidate.sequence() > existing.sequence() ? candidate : existing);
+                        candidate.sequenceNumber() > existing.sequenceNumber() ? candidate : existing);
     }
 
     private void readKeys(int tableNumber, ByteBuffer table) {
@@ -153,8 +153,8 @@ final class VmcxParser {
                     case KEY_TYPE_TEXT -> readString(value, storedOutsideTable);
                     default -> "";
                 });
-        int parentTable = u16(header, 6);
-        return new Key(parentTable == 0 ? 0 : keyId(parentTable, u32(header, 8)), node);
+        int parentTableNumber = u16(header, 6);
+        return new Key(parentTableNumber == 0 ? 0 : keyId(parentTableNumber, u32(header, 8)), node);
     }
 
     private String readString(ByteBuffer value, boolean storedOutsideTable) {
@@ -171,9 +171,9 @@ final class VmcxParser {
         for (var key : keys.values()) {
             var parent = keys.get(key.parentId());
             if (key.parentId() == 0) {
-                root.add(key.node());
+                root.addChild(key.node());
             } else if (parent != null) {
-                parent.node().add(key.node());
+                parent.node().addChild(key.node());
             }
         }
         // Reject keys that are unreachable from the root, because ignoring them could silently drop
@@ -204,8 +204,8 @@ final class VmcxParser {
         return buffer.slice((int) offset, (int) length).order(ByteOrder.LITTLE_ENDIAN);
     }
 
-    private static long keyId(int table, long offset) {
-        return ((long) table << 32) | offset;
+    private static long keyId(int tableNumber, long offset) {
+        return ((long) tableNumber << 32) | offset;
     }
 
     private static String decode(ByteBuffer bytes, Charset charset) {

@@ -3,7 +3,7 @@ package dev.belay.importer;
 import static dev.belay.importer.DescriptionValues.firstNonEmpty;
 import static dev.belay.importer.DescriptionValues.isFalse;
 import static dev.belay.importer.DescriptionValues.isTrue;
-import static dev.belay.importer.DescriptionValues.toKeyword;
+import static dev.belay.importer.DescriptionValues.normalize;
 
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.Charset;
@@ -25,11 +25,11 @@ final class VmxReader {
     /** The default boot order of VMware's BIOS. */
     private static final List<String> BUSES_IN_BOOT_ORDER = List.of("ide", "scsi", "sata", "nvme");
 
-    private static final Pattern DRIVE =
+    private static final Pattern DRIVE_PRESENT_KEY =
             Pattern.compile("((ide|scsi|sata|nvme)(\\d{1,3}):(\\d{1,3}))\\.present");
-    private static final Pattern DEVICE =
+    private static final Pattern DEVICE_PRESENT_KEY =
             Pattern.compile("((ethernet|serial|pcipassthru|sharedfolder)(\\d{1,3}))\\.present");
-    private static final Pattern DELTA_DISK = Pattern.compile("-\\d{6}\\.vmdk$");
+    private static final Pattern SNAPSHOT_DISK_SUFFIX = Pattern.compile("-\\d{6}\\.vmdk$");
 
     private final Map<String, String> settings = new HashMap<>();
     private final ForeignVmBuilder builder = new ForeignVmBuilder();
@@ -61,7 +61,7 @@ final class VmxReader {
             throw ForeignVmBuilder.malformedLineError(lineNumber, line);
         }
         value = value.substring(quoted ? 1 : 0, end < 0 ? value.length() : end).strip();
-        settings.put(toKeyword(line.substring(0, separator).strip()), unescape(value, charset));
+        settings.put(normalize(line.substring(0, separator).strip()), unescape(value, charset));
     }
 
     /**
@@ -93,57 +93,57 @@ final class VmxReader {
                 && HexFormat.isHexDigit(value.charAt(position + 2));
     }
 
-    private String get(String key) {
+    private String setting(String key) {
         return settings.getOrDefault(key, "");
     }
 
     private boolean isEnabled(String key) {
-        return DescriptionValues.parseFlag(get(key), key);
+        return DescriptionValues.parseFlag(setting(key), key);
     }
 
     /** Returns whether a VMware or VirtualBox firmware type means UEFI. */
     static boolean isUefi(String type) {
-        return DescriptionValues.requireOneOf(
-                        toKeyword(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
+        return DescriptionValues.requireEmptyOrOneOf(
+                        normalize(type), "firmware", "bios", "efi", "efi32", "efi64", "efidual")
                 .startsWith("efi");
     }
 
     private ForeignVm readVm() {
         if (settings.containsKey("encryption.data")) {
-            if (get("memsize").isEmpty()) {
+            if (setting("memsize").isEmpty()) {
                 throw new ImportException(
                         "The VM is encrypted.", "Decrypt it in VMware, and copy it again.");
             }
             builder.warn(
                     "The VM uses VMware's encryption. Decrypt any encrypted disks in VMware first.");
         }
-        if (toKeyword(get("guestos")).startsWith("arm-")) {
-            throw ForeignVmBuilder.unsupportedArchitectureError(get("guestos"));
+        if (normalize(setting("guestos")).startsWith("arm-")) {
+            throw ForeignVmBuilder.unsupportedArchitectureError(setting("guestos"));
         }
-        builder.name(get("displayname"));
+        builder.name(setting("displayname"));
         builder.cpus(
-                DescriptionValues.parseAmount(firstNonEmpty(get("numvcpus"), "1"), 1, "CPU count"));
-        builder.memory(get("memsize"), DescriptionValues.MIB);
-        builder.guestOs(GuestOsDetector.fromLabels(get("guestos")));
-        builder.firmware(isUefi(get("firmware")), isEnabled("uefi.secureboot.enabled"));
+                DescriptionValues.parseAmount(firstNonEmpty(setting("numvcpus"), "1"), 1, "CPU count"));
+        builder.memory(setting("memsize"), DescriptionValues.MIB);
+        builder.guestOs(GuestOsDetector.fromLabels(setting("guestos")));
+        builder.firmware(isUefi(setting("firmware")), isEnabled("uefi.secureboot.enabled"));
         builder.tpm(isEnabled("vtpm.present"));
-        builder.uuid(get("uuid.bios"));
-        var bootOrder = List.of(toKeyword(get("bios.hddorder")).replace(" ", "").split(",", -1));
-        builder.checkBootOrder(bootOrder, slot -> isTrue(get(slot + ".present")));
-        presentDevices(DRIVE).stream()
+        builder.uuid(setting("uuid.bios"));
+        var bootOrder = List.of(normalize(setting("bios.hddorder")).replace(" ", "").split(",", -1));
+        builder.warnAboutUnknownBootDevices(bootOrder, slot -> isTrue(setting(slot + ".present")));
+        presentDevices(DRIVE_PRESENT_KEY).stream()
                 .sorted(
                         Comparator.<Matcher>comparingInt(
-                                        key -> BUSES_IN_BOOT_ORDER.indexOf(key.group(2)))
-                                .thenComparingInt(key -> Integer.parseInt(key.group(3)))
-                                .thenComparingInt(key -> Integer.parseInt(key.group(4))))
-                .forEach(key -> readDrive(key.group(1), key.group(2), key.group(3), bootOrder));
-        presentDevices(DEVICE).stream()
-                .sorted(Comparator.comparingInt(key -> Integer.parseInt(key.group(3))))
-                .forEach(key -> readDevice(key.group(1), key.group(2)));
-        if (!get("usb.autoconnect.device0").isEmpty()) {
-            builder.warn(ImportWarnings.passthrough("USB", get("usb.autoconnect.device0")));
+                                        match -> BUSES_IN_BOOT_ORDER.indexOf(match.group(2)))
+                                .thenComparingInt(match -> Integer.parseInt(match.group(3)))
+                                .thenComparingInt(match -> Integer.parseInt(match.group(4))))
+                .forEach(match -> readDrive(match.group(1), match.group(2), match.group(3), bootOrder));
+        presentDevices(DEVICE_PRESENT_KEY).stream()
+                .sorted(Comparator.comparingInt(match -> Integer.parseInt(match.group(3))))
+                .forEach(match -> readDevice(match.group(1), match.group(2)));
+        if (!setting("usb.autoconnect.device0").isEmpty()) {
+            builder.warn(ImportWarnings.passthrough("USB", setting("usb.autoconnect.device0")));
         }
-        builder.warnIf(!get("checkpoint.vmstate").isEmpty(), ImportWarnings.SAVED_MEMORY);
+        builder.warnIf(!setting("checkpoint.vmstate").isEmpty(), ImportWarnings.SAVED_MEMORY);
         return builder.build();
     }
 
@@ -151,18 +151,18 @@ final class VmxReader {
         return settings.keySet().stream()
                 .sorted()
                 .map(pattern::matcher)
-                .filter(key -> key.matches() && isEnabled(key.group()))
+                .filter(match -> match.matches() && isEnabled(match.group()))
                 .toList();
     }
 
     private void readDrive(
             String slot, String bus, String controllerIndex, List<String> bootOrder) {
         var controller = bus + controllerIndex;
-        if (!get(controller + ".present").isEmpty() && !isEnabled(controller + ".present")) {
+        if (!setting(controller + ".present").isEmpty() && !isEnabled(controller + ".present")) {
             return;
         }
-        var type = toKeyword(get(slot + ".devicetype"));
-        var file = get(slot + ".filename");
+        var type = normalize(setting(slot + ".devicetype"));
+        var file = setting(slot + ".filename");
         if (type.contains("cdrom")) {
             builder.warnIf(
                     DescriptionValues.extension(file).equals("iso"),
@@ -174,7 +174,7 @@ final class VmxReader {
             return;
         }
         var format = Optional.of(DescriptionValues.extension(file)).filter("vmdk"::equals);
-        var model = bus.equals("scsi") ? get(controller + ".virtualdev") : bus;
+        var model = bus.equals("scsi") ? setting(controller + ".virtualdev") : bus;
         builder.addDisk(
                 slot,
                 new ForeignVm.ImageFile(file, format, false),
@@ -182,12 +182,12 @@ final class VmxReader {
                 Optional.empty(),
                 Optional.of((long) bootOrder.indexOf(slot)).filter(rank -> rank >= 0));
         builder.warnIf(
-                DELTA_DISK.matcher(toKeyword(DescriptionValues.fileName(file))).find(),
+                SNAPSHOT_DISK_SUFFIX.matcher(normalize(DescriptionValues.fileName(file))).find(),
                 ImportWarnings.SNAPSHOTS);
         builder.warnIf(
-                toKeyword(get(slot + ".sharing")).equals("multi-writer")
+                normalize(setting(slot + ".sharing")).equals("multi-writer")
                         || List.of("virtual", "physical")
-                                .contains(toKeyword(get(controller + ".sharedbus"))),
+                                .contains(normalize(setting(controller + ".sharedbus"))),
                 ImportWarnings.sharedDisk(slot));
     }
 
@@ -196,8 +196,8 @@ final class VmxReader {
             case "ethernet" -> readNic(name);
             case "pcipassthru" -> builder.warn(ImportWarnings.passthrough("PCI", name));
             case "serial" -> {
-                var target = get(name + ".filename");
-                boolean isPrinter = toKeyword(get(name + ".filetype")).equals("thinprint");
+                var target = setting(name + ".filename");
+                boolean isPrinter = normalize(setting(name + ".filetype")).equals("thinprint");
                 builder.warnIf(!target.isEmpty() && !isPrinter, ImportWarnings.serialPort(target));
             }
             default -> builder.warn(ImportWarnings.SHARED_DIRECTORY);
@@ -205,23 +205,23 @@ final class VmxReader {
     }
 
     private void readNic(String name) {
-        var portGroup = firstNonEmpty(get(name + ".networkname"), get(name + ".dvs.portgroupid"));
-        var type = firstNonEmpty(get(name + ".connectiontype"), "bridged");
+        var portGroup = firstNonEmpty(setting(name + ".networkname"), setting(name + ".dvs.portgroupid"));
+        var connectionType = firstNonEmpty(setting(name + ".connectiontype"), "bridged");
         var hostNetwork =
-                toKeyword(type).equals("custom") ? firstNonEmpty(get(name + ".vnet"), type) : type;
-        var staticMac = get(name + ".address");
-        var generatedMac = get(name + ".generatedaddress");
-        boolean isStatic = toKeyword(get(name + ".addresstype")).equals("static");
-        var nic =
+                normalize(connectionType).equals("custom") ? firstNonEmpty(setting(name + ".vnet"), connectionType) : connectionType;
+        var staticMac = setting(name + ".address");
+        var generatedMac = setting(name + ".generatedaddress");
+        boolean isStatic = normalize(setting(name + ".addresstype")).equals("static");
+        var nicLabel =
                 builder.addNic(
                         firstNonEmpty(portGroup, hostNetwork),
                         isStatic
                                 ? firstNonEmpty(staticMac, generatedMac)
                                 : firstNonEmpty(generatedMac, staticMac),
-                        firstNonEmpty(get(name + ".virtualdev"), "vlance"),
+                        firstNonEmpty(setting(name + ".virtualdev"), "vlance"),
                         "");
         builder.warnIf(!portGroup.isEmpty(), ImportWarnings.possibleVlan(portGroup));
         builder.warnIf(
-                isFalse(get(name + ".startconnected")), ImportWarnings.disconnectedDevice(nic));
+                isFalse(setting(name + ".startconnected")), ImportWarnings.disconnectedDevice(nicLabel));
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.DescriptionValues.firstNonEmpty;
 import static dev.belay.importer.DescriptionValues.isTrue;
-import static dev.belay.importer.DescriptionValues.toKeyword;
+import static dev.belay.importer.DescriptionValues.normalize;
 
 import dev.belay.model.spec.GuestOs;
 import java.util.ArrayList;
@@ -21,16 +21,16 @@ import java.util.regex.Pattern;
  * Ref:7}. In Xen's terms, a VBD is a drive, a VDI is a disk image and a VIF is a NIC.
  */
 final class XvaReader {
-    private static final Pattern DISK_ID = Pattern.compile("Ref:\\d{1,18}");
+    private static final Pattern VDI_ID = Pattern.compile("Ref:\\d{1,18}");
 
     private final Map<String, ConfigNode> recordsById = new HashMap<>();
-    private final Set<String> attachedDiskIds = new HashSet<>();
+    private final Set<String> attachedVdiIds = new HashSet<>();
 
     private XvaReader() {}
 
     static List<ForeignVm> read(ConfigNode root) {
         var reader = new XvaReader();
-        var vms = new ArrayList<ConfigNode>();
+        var vmRecords = new ArrayList<ConfigNode>();
         boolean hasSnapshots = false;
         for (var object : decode("", root).atPath("objects").children()) {
             reader.recordsById.put(object.text("id"), object);
@@ -41,16 +41,16 @@ final class XvaReader {
                 if (isTrue(fields.text("is_a_snapshot"))) {
                     hasSnapshots = true;
                 } else {
-                    vms.add(fields);
+                    vmRecords.add(fields);
                 }
             }
         }
-        ForeignVmBuilder.checkVmCount(vms.size());
-        var result = new ArrayList<ForeignVm>();
-        for (var fields : vms) {
-            result.add(reader.readVm(fields, hasSnapshots));
+        ForeignVmBuilder.checkVmCount(vmRecords.size());
+        var vms = new ArrayList<ForeignVm>();
+        for (var fields : vmRecords) {
+            vms.add(reader.readVm(fields, hasSnapshots));
         }
-        return List.copyOf(result);
+        return List.copyOf(vms);
     }
 
     /**
@@ -67,27 +67,27 @@ final class XvaReader {
         switch (typedValue.name()) {
             case "struct" ->
                     typedValue
-                            .findAll("member")
+                            .findChildren("member")
                             .forEach(member ->
-                                    node.add(decode(member.text("name"), member.atPath("value"))));
+                                    node.addChild(decode(member.text("name"), member.atPath("value"))));
             case "array" ->
                     typedValue
                             .atPath("data")
-                            .findAll("value")
-                            .forEach(item -> node.add(decode("", item)));
+                            .findChildren("value")
+                            .forEach(item -> node.addChild(decode("", item)));
             default -> node.setText(typedValue.text());
         }
         return node;
     }
 
-    private Optional<ConfigNode> find(String type, String id) {
+    private Optional<ConfigNode> findRecord(String type, String id) {
         return Optional.ofNullable(recordsById.get(id))
                 .filter(object -> object.text("class").equals(type))
                 .map(object -> object.atPath("snapshot"));
     }
 
-    private ConfigNode require(String type, String id) {
-        return find(type, id)
+    private ConfigNode requireRecord(String type, String id) {
+        return findRecord(type, id)
                 .orElseThrow(() ->
                         new ImportException(
                                 "The export refers to the %s %s, but does not contain it."
@@ -98,7 +98,7 @@ final class XvaReader {
     /** Looks up the referenced records and sorts them by a numeric field. */
     private List<ConfigNode> resolveSorted(ConfigNode references, String type, String sortField) {
         return references.children().stream()
-                .map(reference -> require(type, reference.text()))
+                .map(reference -> requireRecord(type, reference.text()))
                 .distinct()
                 .sorted(
                         Comparator.comparingLong(device ->
@@ -110,7 +110,7 @@ final class XvaReader {
     private ForeignVm readVm(ConfigNode fields, boolean hasSnapshots) {
         // Older exports have no domain_type. In those, an empty boot policy indicates a
         // paravirtualized guest.
-        var type = firstNonEmpty(toKeyword(fields.text("domain_type")), "unspecified");
+        var type = firstNonEmpty(normalize(fields.text("domain_type")), "unspecified");
         if (type.equals("unspecified")
                 ? fields.text("HVM_boot_policy").isEmpty()
                 : !type.equals("hvm")) {
@@ -132,7 +132,7 @@ final class XvaReader {
                 .forEach(vbd -> readDrive(builder, vbd));
         for (var vif : resolveSorted(fields.atPath("VIFs"), "VIF", "device")) {
             var network =
-                    find("network", vif.text("network"))
+                    findRecord("network", vif.text("network"))
                             .map(networkRecord -> networkRecord.text("name_label"))
                             .orElse("");
             builder.addNic(network, vif.text("MAC"), "netfront", "");
@@ -141,7 +141,7 @@ final class XvaReader {
         }
         builder.warnIf(hasSnapshots, ImportWarnings.SNAPSHOTS);
         builder.warnIf(
-                toKeyword(fields.text("power_state")).equals("suspended"),
+                normalize(fields.text("power_state")).equals("suspended"),
                 ImportWarnings.SAVED_MEMORY);
         var pci = fields.text("other_config", "pci");
         builder.warnIf(!pci.isEmpty(), ImportWarnings.passthrough("PCI", pci));
@@ -160,7 +160,7 @@ final class XvaReader {
      */
     private Optional<GuestOs> detectGuestOs(ConfigNode fields) {
         var osVersion =
-                find("VM_guest_metrics", fields.text("guest_metrics"))
+                findRecord("VM_guest_metrics", fields.text("guest_metrics"))
                         .map(metrics -> metrics.atPath("os_version"))
                         .orElseGet(() -> new ConfigNode(""));
         var template =
@@ -169,7 +169,7 @@ final class XvaReader {
                         fields.text("reference_label"));
         boolean viridian =
                 isTrue(fields.text("platform", "viridian"))
-                        && !toKeyword(template).startsWith("other");
+                        && !normalize(template).startsWith("other");
         return GuestOsDetector.fromLabels(
                 osVersion.text("distro"),
                 osVersion.text("name"),
@@ -178,25 +178,25 @@ final class XvaReader {
     }
 
     private void readDrive(ForeignVmBuilder builder, ConfigNode vbd) {
-        var id = vbd.text("VDI");
+        var vdiId = vbd.text("VDI");
         if (isTrue(vbd.text("empty"))) {
             return;
         }
-        if (!DescriptionValues.requireOneOf(
-                        toKeyword(vbd.text("type")), "a drive's type", "disk", "cd", "floppy")
+        if (!DescriptionValues.requireEmptyOrOneOf(
+                        normalize(vbd.text("type")), "a drive's type", "disk", "cd", "floppy")
                 .equals("disk")) {
-            find("VDI", id)
+            findRecord("VDI", vdiId)
                     .ifPresent(vdi ->
                             builder.warn(ImportWarnings.attachedIso(vdi.text("name_label"))));
             return;
         }
-        var vdi = require("VDI", id);
-        if (!DISK_ID.matcher(id).matches()) {
-            throw DescriptionValues.invalidValue("disk reference", id);
+        var vdi = requireRecord("VDI", vdiId);
+        if (!VDI_ID.matcher(vdiId).matches()) {
+            throw DescriptionValues.invalidValue("disk reference", vdiId);
         }
-        if (!attachedDiskIds.add(id)) {
+        if (!attachedVdiIds.add(vdiId)) {
             throw new ImportException(
-                    "The disk %s is attached twice.".formatted(DescriptionValues.quote(id)),
+                    "The disk %s is attached twice.".formatted(DescriptionValues.quote(vdiId)),
                     "Detach it from all but one drive, and export the VM again.");
         }
         var slot =
@@ -207,7 +207,7 @@ final class XvaReader {
         var diskId =
                 builder.addDisk(
                         slot,
-                        new ForeignVm.XvaChunks(id),
+                        new ForeignVm.XvaChunks(vdiId),
                         DiskControllerNames.XEN,
                         Optional.of(
                                 DescriptionValues.parseAmount(

@@ -46,10 +46,10 @@ public final class Amounts {
         if (text.length() > MAX_NUMBER_LENGTH || !matcher.matches()) {
             return parseInteger(text);
         }
-        var power = UNITS.indexOf(matcher.group(2)) - UNITS.indexOf('M');
+        var exponent = UNITS.indexOf(matcher.group(2)) - UNITS.indexOf('M');
         var size = new BigDecimal(matcher.group(1));
-        var unit = new BigDecimal(1024);
-        var mebibytes = power < 0 ? size.divide(unit) : size.multiply(unit.pow(power));
+        var unitFactor = new BigDecimal(1024);
+        var mebibytes = exponent < 0 ? size.divide(unitFactor) : size.multiply(unitFactor.pow(exponent));
         return Optional.of(mebibytes).filter(value -> value.stripTrailingZeros().scale() <= 0);
     }
 }

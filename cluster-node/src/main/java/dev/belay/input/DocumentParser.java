@@ -66,13 +66,13 @@ public final class DocumentParser {
     }
 
     private static String describeError(JsonProcessingException e) {
-        var line =
+        var summary =
                 Optional.ofNullable(e.getOriginalMessage())
                         .flatMap(message -> message.lines().findFirst())
                         .map(firstLine -> firstLine.replaceAll(": enable `.*", ""))
                         .orElse("syntax error");
         var location = e.getLocation();
-        return FieldReader.toDisplayText(line, 200)
+        return FieldReader.toDisplayText(summary, 200)
                 + (location == null
                         ? ""
                         : " (line %d, column %d)"

@@ -94,12 +94,12 @@ final class FieldAliases {
         NIC,
         OTHER;
 
-        static Section of(String path) {
-            return path.isEmpty()
+        static Section of(String objectPath) {
+            return objectPath.isEmpty()
                     ? VM
-                    : path.matches("disks\\[\\d+]\\.")
+                    : objectPath.matches("disks\\[\\d+]\\.")
                             ? DISK
-                            : path.matches("nics\\[\\d+]\\.") ? NIC : OTHER;
+                            : objectPath.matches("nics\\[\\d+]\\.") ? NIC : OTHER;
         }
     }
 
@@ -173,12 +173,12 @@ final class FieldAliases {
      *
      * @return a suffix for the error message; an empty string if there is no suggestion
      */
-    static String wrongTypeHint(String path, String field, JsonNode value) {
+    static String wrongTypeHint(String objectPath, String field, JsonNode value) {
         var typo =
                 value.isTextual()
                         ? YamlTypos.diagnoseToken(value.asText())
                         : Optional.<String>empty();
-        if (!value.isTextual() || !path.isEmpty() || typo.isPresent()) {
+        if (!value.isTextual() || !objectPath.isEmpty() || typo.isPresent()) {
             return typo.map("; "::concat).orElse("");
         }
         var text = FieldReader.toDisplayText(value.asText());
@@ -209,14 +209,14 @@ final class FieldAliases {
     }
 
     /** Multiplies the sockets, cores and threads that other products specify separately. */
-    private static String cpuCount(JsonNode object, String text) {
+    private static String cpuCount(JsonNode object, String givenCount) {
         var factors =
                 Stream.of("sockets", "cores", "threads")
                         .map(key -> Amounts.parseInteger(object.path(key).asText()))
                         .flatMap(Optional::stream)
                         .toList();
         return factors.size() < 2
-                ? text
+                ? givenCount
                 : factors.stream().reduce(BigDecimal.ONE, BigDecimal::multiply).toPlainString();
     }
 

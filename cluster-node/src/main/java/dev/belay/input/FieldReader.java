@@ -18,13 +18,13 @@ import java.util.function.Function;
  */
 public final class FieldReader {
     private final JsonNode node;
-    private final String path;
+    private final String pathPrefix;
     private final List<FieldError> errors;
     private final Set<String> knownFields = new LinkedHashSet<>();
 
-    public FieldReader(JsonNode node, String path, List<FieldError> errors) {
+    public FieldReader(JsonNode node, String pathPrefix, List<FieldError> errors) {
         this.node = node;
-        this.path = path;
+        this.pathPrefix = pathPrefix;
         this.errors = errors;
     }
 
@@ -40,7 +40,7 @@ public final class FieldReader {
     }
 
     public void addError(String field, String reason) {
-        errors.add(new FieldError(path + field, reason));
+        errors.add(new FieldError(pathPrefix + field, reason));
     }
 
     public Optional<String> text(String field, int maxLength) {
@@ -80,14 +80,14 @@ public final class FieldReader {
     public Optional<String> multilineText(String field, int maxLength) {
         return get(field)
                 .filter(value -> {
-                    var problem = validateMultilineText(value, maxLength);
+                    var problem = findMultilineTextError(value, maxLength);
                     problem.ifPresent(reason -> addError(field, reason));
                     return problem.isEmpty();
                 })
                 .map(JsonNode::asText);
     }
 
-    private static Optional<String> validateMultilineText(JsonNode value, int maxLength) {
+    private static Optional<String> findMultilineTextError(JsonNode value, int maxLength) {
         if (!value.isValueNode()) {
             return Optional.of(
                     "expected text, but got %s; use | and indent the text on the following lines"
@@ -223,7 +223,7 @@ public final class FieldReader {
                     field,
                     "expected a list, but got "
                             + DocumentParser.describeValue(value.get())
-                            + FieldAliases.wrongTypeHint(path, field, value.get()));
+                            + FieldAliases.wrongTypeHint(pathPrefix, field, value.get()));
             return List.of();
         }
         if (value.get().size() > maxEntries) {
@@ -256,7 +256,7 @@ public final class FieldReader {
     }
 
     /** Returns whether a list is missing or has no elements. */
-    public boolean isEmptyList(String field) {
+    public boolean isMissingOrEmptyList(String field) {
         return node.path(field).isEmpty();
     }
 
@@ -281,13 +281,13 @@ public final class FieldReader {
 
     private Optional<FieldReader> object(String field, JsonNode value) {
         if (value.isObject()) {
-            return Optional.of(new FieldReader(value, path + field + ".", errors));
+            return Optional.of(new FieldReader(value, pathPrefix + field + ".", errors));
         }
         addError(
                 field,
                 "expected an object, but got "
                         + DocumentParser.describeValue(value)
-                        + FieldAliases.wrongTypeHint(path, field, value));
+                        + FieldAliases.wrongTypeHint(pathPrefix, field, value));
         return Optional.empty();
     }
 
@@ -295,7 +295,7 @@ public final class FieldReader {
     public boolean hasError(String field) {
         return errors.stream()
                 .map(FieldError::field)
-                .anyMatch(name -> name.equals(path + field) || name.startsWith(path + field + "["));
+                .anyMatch(name -> name.equals(pathPrefix + field) || name.startsWith(pathPrefix + field + "["));
     }
 
     public boolean has(String field) {
@@ -309,7 +309,7 @@ public final class FieldReader {
 
     /** Adds an error for every field that has not been read, except for the ignored fields. */
     public void rejectUnknownFields(Set<String> ignoredFields) {
-        var section = FieldAliases.Section.of(path);
+        var section = FieldAliases.Section.of(pathPrefix);
         // The valid fields are listed only in the first error for each kind of object.
         var validFieldsHint = "; valid fields: " + String.join(", ", knownFields);
         for (var property : node.properties()) {
@@ -348,10 +348,10 @@ public final class FieldReader {
     }
 
     private boolean isMissingFieldError(FieldError error, String field) {
-        return error.field().equals(path + field)
+        return error.field().equals(pathPrefix + field)
                 || (field.equals("image")
                         && !has("sizeMiB")
-                        && error.field().equals(path + "sizeMiB"));
+                        && error.field().equals(pathPrefix + "sizeMiB"));
     }
 
     private Optional<JsonNode> get(String field) {

@@ -12,7 +12,7 @@ import java.util.Optional;
  */
 public final class ForeignFormatDetector {
     /** Product names, keyed by a combination of fields that is unique to the product. */
-    private static final Map<List<String>, String> PRODUCTS =
+    private static final Map<List<String>, String> PRODUCT_BY_FIELDS =
             Map.of(
                     List.of("apiVersion", "kind"), "Kubernetes",
                     List.of("services"), "Docker Compose",
@@ -27,7 +27,7 @@ public final class ForeignFormatDetector {
     /** Returns a description of the mistake; empty if none is detected. */
     public static Optional<String> diagnose(JsonNode node) {
         var product =
-                PRODUCTS.entrySet().stream()
+                PRODUCT_BY_FIELDS.entrySet().stream()
                         .filter(entry -> entry.getKey().stream().allMatch(node::has))
                         // Belay's own request to adopt a libvirt VM also has a "domain" field, but
                         // with a string value.
@@ -42,10 +42,10 @@ public final class ForeignFormatDetector {
         return product.map(name ->
                         "this looks like a file for %s; a Belay VM specification has fields like name, memoryMiB, disks and nics"
                                 .formatted(name))
-                .or(() -> findNestedVm(node));
+                .or(() -> diagnoseNestedVm(node));
     }
 
-    private static Optional<String> findNestedVm(JsonNode node) {
+    private static Optional<String> diagnoseNestedVm(JsonNode node) {
         return node.has("name") || node.has("memoryMiB")
                 ? Optional.empty()
                 : node.propertyStream()
@@ -61,7 +61,7 @@ public final class ForeignFormatDetector {
                         || inner.has("disks")
                         || (inner.has("name") && inner.has("memory"));
         if (!isVm) {
-            return inner.isObject() ? findNestedVm(inner) : Optional.empty();
+            return inner.isObject() ? diagnoseNestedVm(inner) : Optional.empty();
         }
         var name = FieldReader.toDisplayText(field);
         return Optional.of(

@@ -35,7 +35,7 @@ public final class Mappers {
      * Returns a builder for a mapper that supports {@code Optional} and ignores getter-like
      * methods.
      */
-    public static JsonMapper.Builder componentsOnly() {
+    public static JsonMapper.Builder fieldsOnlyBuilder() {
         return builder()
                 .addModule(new Jdk8Module())
                 .visibility(PropertyAccessor.GETTER, Visibility.NONE)

@@ -35,7 +35,7 @@ public final class PlainText {
      * Removes escape sequences and control characters, and returns the last lines of the result.
      * Each line ends with a newline. Trailing blank lines are ignored.
      */
-    public static String lastLines(String text, int maxLines) {
+    public static String sanitizedLastLines(String text, int maxLines) {
         var sanitized =
                 CONTROL_EXCEPT_NEWLINE_AND_TAB
                         .matcher(normalizeLineEndings(ESCAPES.matcher(text).replaceAll("")))

@@ -63,13 +63,13 @@ final class YamlDocumentParser {
                             options);
             var documents = new ArrayList<JsonNode>();
             while (composer.checkNode()) {
-                var node = new YamlDocumentParser().toTree(composer.getNode());
-                var typo = node.isTextual() ? YamlTypos.diagnoseDocument(normalized) : NO_TYPO;
+                var document = new YamlDocumentParser().checkAndConvert(composer.getNode());
+                var typo = document.isTextual() ? YamlTypos.diagnoseDocument(normalized) : NO_TYPO;
                 if (typo.isPresent()) {
                     throw new UnreadableInputException(typo.get());
                 }
-                if (!node.isNull()) {
-                    documents.add(node);
+                if (!document.isNull()) {
+                    documents.add(document);
                 }
             }
             return documents;
@@ -78,7 +78,7 @@ final class YamlDocumentParser {
         }
     }
 
-    private JsonNode toTree(Node node) throws UnreadableInputException {
+    private JsonNode checkAndConvert(Node node) throws UnreadableInputException {
         if (++nodeCount > MAX_NODES) {
             throw new UnreadableInputException(
                     "the document is too large after expanding aliases (*name)");
@@ -103,11 +103,11 @@ final class YamlDocumentParser {
         return switch (node) {
             case ScalarNode scalar when isPlain(scalar) && scalar.getTag().equals(Tag.NULL) ->
                     NODE_FACTORY.nullNode();
-            case ScalarNode scalar -> NODE_FACTORY.textNode(text(scalar));
+            case ScalarNode scalar -> NODE_FACTORY.textNode(scalarText(scalar));
             case SequenceNode list -> {
                 var array = NODE_FACTORY.arrayNode();
                 for (var element : list.getValue()) {
-                    array.add(toTree(element));
+                    array.add(checkAndConvert(element));
                 }
                 yield array;
             }
@@ -129,10 +129,10 @@ final class YamlDocumentParser {
                                 .formatted(lineNumber(entry.getKeyNode())));
             }
             if (key.getTag().equals(Tag.MERGE)) {
-                merge(toTree(entry.getValueNode()), lineNumber(key), merged);
+                merge(checkAndConvert(entry.getValueNode()), lineNumber(key), merged);
                 continue;
             }
-            var name = text(key);
+            var name = scalarText(key);
             var previousLine = lineByField.put(name, lineNumber(key));
             if (previousLine != null) {
                 throw new UnreadableInputException(
@@ -142,7 +142,7 @@ final class YamlDocumentParser {
                                         previousLine,
                                         lineNumber(key)));
             }
-            explicitFields.set(name, toTree(entry.getValueNode()));
+            explicitFields.set(name, checkAndConvert(entry.getValueNode()));
         }
         merged.setAll(explicitFields);
         return merged;
@@ -169,7 +169,7 @@ final class YamlDocumentParser {
         }
     }
 
-    private static String text(ScalarNode scalar) throws UnreadableInputException {
+    private static String scalarText(ScalarNode scalar) throws UnreadableInputException {
         var text = scalar.getValue();
         var invisibleCharacter = isPlain(scalar) ? InvisibleCharacters.findFirst(text) : "";
         if (!invisibleCharacter.isEmpty()) {

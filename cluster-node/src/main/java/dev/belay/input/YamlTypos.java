@@ -81,14 +81,14 @@ final class YamlTypos {
         if (position == null) {
             return Optional.empty();
         }
-        boolean isOutsideBlock = problem.startsWith("expected <block end>");
-        if (!isOutsideBlock && !problem.startsWith("mapping values are not allowed")) {
+        boolean isBlockEndError = problem.startsWith("expected <block end>");
+        if (!isBlockEndError && !problem.startsWith("mapping values are not allowed")) {
             return Optional.empty();
         }
         var lines = text.lines().limit(position.getLine() + 1L).toList();
         var line = lines.size() > position.getLine() ? lines.getLast() : "";
         var colonMatcher = SECOND_COLON.matcher(line);
-        return !isOutsideBlock && colonMatcher.matches()
+        return !isBlockEndError && colonMatcher.matches()
                 ? Optional.of(
                         "line %d contains a second colon; put the value of %s in quotes"
                                 .formatted(lines.size(), colonMatcher.group(1)))

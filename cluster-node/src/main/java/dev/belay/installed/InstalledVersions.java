@@ -79,13 +79,13 @@ public final class InstalledVersions {
     /** Returns the link's target, or empty if the link or its target is missing. */
     public Optional<Version> get(Link link) {
         try {
-            return Optional.of(read(pathOf(link).toRealPath()));
+            return Optional.of(readVersion(pathOf(link).toRealPath()));
         } catch (IOException e) {
             return Optional.empty();
         }
     }
 
-    private static Version read(Path directory) throws IOException {
+    private static Version readVersion(Path directory) throws IOException {
         var maxClusterVersionFile = directory.resolve("speaks");
         return new Version(
                 String.valueOf(directory.getFileName()),
@@ -125,7 +125,7 @@ public final class InstalledVersions {
                         .filter(version -> version.maxClusterVersion() >= clusterVersion)
                         .map(Version::directory)
                         .toList();
-        var runningFileKeys = runningFileKeys();
+        var runningExecutableKeys = runningExecutableKeys();
         var deleted = new ArrayList<String>();
         var candidates = new HashSet<Path>();
         // Handle Belay versions first. A shared QEMU build can be deleted only when no version
@@ -133,10 +133,10 @@ public final class InstalledVersions {
         for (var glob : List.of("[0-9]*", "qemu-*")) {
             for (var directory : listDirectories(glob)) {
                 if (!startableVersions.contains(directory)
-                        && !isReferencedQemu(directory)
+                        && !isQemuOfInstalledVersion(directory)
                         && !isQemuNeeded.test(
                                 String.valueOf(directory.getFileName()).replaceFirst("^qemu-", ""))
-                        && executableFileKeys(directory).noneMatch(runningFileKeys::contains)) {
+                        && executableFileKeys(directory).noneMatch(runningExecutableKeys::contains)) {
                     if (deletionCandidates.contains(directory)) {
                         delete(directory);
                         deleted.add(String.valueOf(directory.getFileName()));
@@ -159,7 +159,7 @@ public final class InstalledVersions {
     }
 
     /** Returns whether an installed version uses the directory as its QEMU. */
-    private boolean isReferencedQemu(Path directory) throws IOException {
+    private boolean isQemuOfInstalledVersion(Path directory) throws IOException {
         for (var version : listDirectories("[0-9]*")) {
             var qemu = version.resolve("qemu");
             if (Files.exists(qemu) && Files.isSameFile(qemu, directory)) {
@@ -170,7 +170,7 @@ public final class InstalledVersions {
     }
 
     /** Returns the file keys of all running executables. Unlike paths, keys survive renaming. */
-    private static Set<Object> runningFileKeys() throws IOException {
+    private static Set<Object> runningExecutableKeys() throws IOException {
         try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             return StreamSupport.stream(processes.spliterator(), false)
                     .flatMap(process -> fileKey(process.resolve("exe")))

@@ -12,5 +12,5 @@ public interface ImageJobs extends ImageStore {
      * Starts a job that imports the file. If the job cannot start, the stage fails with a message
      * for the user.
      */
-    CompletionStage<ProgressJob> add(String name, String absolutePath, Registrar registrar);
+    CompletionStage<ProgressJob> startImport(String name, String absolutePath, Registrar registrar);
 }

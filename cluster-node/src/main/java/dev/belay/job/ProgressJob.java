@@ -1,6 +1,6 @@
 package dev.belay.job;
 
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import dev.belay.os.Threads;
 import java.io.IOException;
 import java.time.Duration;
@@ -28,7 +28,7 @@ public final class ProgressJob implements AutoCloseable {
     }
 
     private final ProgressStream stream = new ProgressStream();
-    private final AtomicBoolean isStarted = new AtomicBoolean();
+    private final AtomicBoolean hasBeenRead = new AtomicBoolean();
     private final CountDownLatch readOrClosed = new CountDownLatch(1);
     private final Runnable onFirstRead;
     private final Runnable onCancel;
@@ -75,7 +75,7 @@ public final class ProgressJob implements AutoCloseable {
             Thread.currentThread().interrupt();
         } catch (IOException | RuntimeException e) {
             log.info("{} failed: {}", Thread.currentThread().getName(), e.toString());
-            send(ProgressLine.failed(String.valueOf(Failures.unwrap(e).getMessage())));
+            send(ProgressLine.failed(String.valueOf(FutureFailures.unwrap(e).getMessage())));
         } finally {
             Thread.interrupted();
             stream.end();
@@ -157,7 +157,7 @@ public final class ProgressJob implements AutoCloseable {
     }
 
     Optional<ProgressLine> nextUpdate() {
-        if (!isStarted.getAndSet(true)) {
+        if (!hasBeenRead.getAndSet(true)) {
             onFirstRead.run();
             readOrClosed.countDown();
         }

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -22,7 +22,7 @@ import java.util.Optional;
 public record ProgressLine(
         boolean done,
         int percent,
-        Optional<ByteCount> bytes,
+        Optional<ByteProgress> bytes,
         Optional<String> waitingFor,
         Optional<String> error,
         Optional<String> warning,
@@ -33,7 +33,7 @@ public record ProgressLine(
             List.of("done", "percent", "bytes", "totalBytes", "waitingFor", "error", "warning");
 
     static ProgressLine running(
-            int percent, Optional<ByteCount> bytes, Optional<String> waitingFor) {
+            int percent, Optional<ByteProgress> bytes, Optional<String> waitingFor) {
         return new ProgressLine(
                 false, percent, bytes, waitingFor, NONE, NONE, JSON.createObjectNode());
     }
@@ -81,8 +81,8 @@ public record ProgressLine(
                 .orElseGet(() ->
                         percent
                                 + "%"
-                                + bytes.filter(count -> count.total() > 0)
-                                        .map(count -> " (this step: " + count.text() + ")")
+                                + bytes.filter(progress -> progress.total() > 0)
+                                        .map(progress -> " (this step: " + progress.text() + ")")
                                         .orElse(""));
     }
 
@@ -91,7 +91,7 @@ public record ProgressLine(
         if (!done && error.isEmpty() && warning.isEmpty()) {
             line.put("percent", percent);
         }
-        bytes.ifPresent(count -> line.put("bytes", count.done()).put("totalBytes", count.total()));
+        bytes.ifPresent(progress -> line.put("bytes", progress.done()).put("totalBytes", progress.total()));
         waitingFor.ifPresent(activity -> line.put("waitingFor", activity));
         error.ifPresent(reason -> line.put("error", reason));
         warning.ifPresent(text -> line.put("warning", text));
@@ -106,7 +106,7 @@ public record ProgressLine(
                 line.path("percent").asInt(),
                 Optional.ofNullable(line.get("bytes"))
                         .map(bytesDone ->
-                                new ByteCount(
+                                new ByteProgress(
                                         bytesDone.asLong(), line.path("totalBytes").asLong())),
                 Optional.ofNullable(line.get("waitingFor")).map(JsonNode::asText),
                 Optional.ofNullable(line.get("error")).map(JsonNode::asText),

@@ -1,6 +1,6 @@
 package dev.belay.job;
 
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.TimeMark;
 import java.time.Duration;
 import java.util.Objects;
@@ -33,17 +33,17 @@ public final class ProgressStream {
      * Reports the progress of a single-phase job. Reports are throttled, so this may be called for
      * every block of data.
      */
-    public void reportBytes(long done, long total) {
-        reportBytes(new ByteCount(done, total).percent(), done, total);
+    public void reportBytes(long doneBytes, long totalBytes) {
+        reportBytes(new ByteProgress(doneBytes, totalBytes).percent(), doneBytes, totalBytes);
     }
 
     /** Reports the percentage of the whole job, and the bytes of its current phase. */
-    public synchronized void reportBytes(int newPercent, long done, long total) {
+    public synchronized void reportBytes(int newPercent, long doneBytes, long totalBytes) {
         if (newPercent != latestProgress.percent()
                 || latestProgress.bytes().isEmpty()
                 || lastReportedAt.isOlderThan(BYTE_REPORT_INTERVAL)) {
-            var count = new ByteCount(done, total);
-            report(ProgressLine.running(newPercent, Optional.of(count), Optional.empty()));
+            var byteProgress = new ByteProgress(doneBytes, totalBytes);
+            report(ProgressLine.running(newPercent, Optional.of(byteProgress), Optional.empty()));
         }
     }
 

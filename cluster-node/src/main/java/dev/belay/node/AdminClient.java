@@ -9,7 +9,7 @@ import dev.belay.cluster.Singletons;
 import dev.belay.decision.Decision.Reason;
 import dev.belay.decision.Singleton;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.cluster.ClusterInput;
 import dev.belay.decision.cluster.ClusterState;
 import dev.belay.decision.server.ServerInput;
@@ -20,7 +20,7 @@ import dev.belay.entity.Reply;
 import dev.belay.entity.SingletonEntity;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import dev.belay.server.ServerQueryHandler;
 import dev.belay.vm.VmEntity;
 import java.time.Duration;
@@ -41,7 +41,7 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 record AdminClient(
         ActorSystem<?> system,
         ActorRef<AdminActor.Command> adminActor,
-        NodeStatus status,
+        ClusterStatusReader status,
         VmNameRegistry vmNames)
         implements EntityRequests, ServerQueries {
     private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(8);
@@ -53,20 +53,20 @@ record AdminClient(
      */
     private static final Duration KEY_REGISTRATION_TIMEOUT = Duration.ofSeconds(3);
 
-    private <A> CompletionStage<A> send(
+    private <A> CompletionStage<A> askAdminActor(
             Function<ActorRef<A>, AdminActor.Command> command, Duration timeout) {
         return AskPattern.ask(adminActor, command::apply, timeout, system.scheduler());
     }
 
     @Override
     public CompletionStage<Reply<VmState>> request(
-            VmName vm, VmInput.Request request, RequestAudited audit) {
+            VmName vm, VmInput.Request request, AuditRecord audit) {
         boolean isCreate =
                 request instanceof VmInput.Create || request instanceof VmInput.CreateWithDisks;
-        return (isCreate ? CompletableFuture.completedFuture(true) : vmNames.contains(vm))
+        return (isCreate ? CompletableFuture.completedFuture(true) : vmNames.hasEverExisted(vm))
                 .thenCompose(shouldSend ->
                         shouldSend
-                                ? this.<Reply<VmState>>send(
+                                ? this.<Reply<VmState>>askAdminActor(
                                         replyTo -> new AdminActor.ToVm(vm, request, audit, replyTo),
                                         REQUEST_TIMEOUT)
                                 : CompletableFuture.completedFuture(
@@ -75,9 +75,9 @@ record AdminClient(
 
     @Override
     public CompletionStage<Reply<NodeInfo>> request(
-            ServerName server, ServerInput.Request request, RequestAudited audit) {
+            ServerName server, ServerInput.Request request, AuditRecord audit) {
         var node = status.settings().nodeDirectory().node(server).orElseThrow();
-        return this.<Reply<ServerState>>send(
+        return this.<Reply<ServerState>>askAdminActor(
                         replyTo -> new AdminActor.ToServer(server, request, audit, replyTo),
                         REQUEST_TIMEOUT)
                 .thenApply(reply ->
@@ -91,14 +91,14 @@ record AdminClient(
 
     @Override
     public CompletionStage<Reply<ClusterState>> request(
-            ClusterInput.Request request, RequestAudited audit) {
-        return send(replyTo -> new AdminActor.ToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
+            ClusterInput.Request request, AuditRecord audit) {
+        return askAdminActor(replyTo -> new AdminActor.ToCluster(request, audit, replyTo), REQUEST_TIMEOUT);
     }
 
     @Override
     public <I, S> CompletionStage<Reply<S>> request(
-            Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit) {
-        return send(
+            Singleton<I, ?, S> singleton, I input, Optional<AuditRecord> audit) {
+        return askAdminActor(
                 replyTo ->
                         new AdminActor.ToSingleton<>(
                                 singleton, new SingletonEntity.Request<>(input, audit, replyTo)),
@@ -109,16 +109,16 @@ record AdminClient(
 
     @Override
     public CompletionStage<VmLookup> lookUp(VmName vm) {
-        return vmNames.contains(vm)
-                .thenCompose(exists ->
-                        exists
+        return vmNames.hasEverExisted(vm)
+                .thenCompose(hasExisted ->
+                        hasExisted
                                 ? askEntity(vm)
                                 : CompletableFuture.completedFuture(
                                         new VmLookup(VmEventHandler.INITIAL_STATE, true)));
     }
 
     private CompletionStage<VmLookup> askEntity(VmName vm) {
-        return this.<VmEntity.CurrentState>send(
+        return this.<VmEntity.CurrentState>askAdminActor(
                         replyTo -> new AdminActor.GetVmState(vm, replyTo), LOOKUP_TIMEOUT)
                 // Without a Raft leader, mark the state as possibly stale. The entity may be on
                 // this node's side of a network partition.
@@ -148,24 +148,24 @@ record AdminClient(
 
     @Override
     public <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout) {
-        return send(replyTo -> new AdminActor.QueryServer(server, query.apply(replyTo)), timeout);
+        return askAdminActor(replyTo -> new AdminActor.QueryServer(server, query.apply(replyTo)), timeout);
     }
 
     @Override
-    public CompletionStage<Reply<GuestStreams>> open(
+    public CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query) {
-        return open(server, query, Duration.ZERO);
+        return openStream(server, query, Duration.ZERO);
     }
 
     @Override
-    public CompletionStage<Reply<GuestStreams>> open(
+    public CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server,
             Query<ServerQueryHandler.ChannelOpened> query,
             Duration extraTimeout) {
         return ask(server, query, REQUEST_TIMEOUT.plus(extraTimeout))
                 .thenApply(reply ->
                         reply.refusal()
-                                .map(Reply::<GuestStreams>conflict)
-                                .orElseGet(() -> new Reply.Done<>(GuestStreams.of(reply, system))));
+                                .map(Reply::<RemoteStreams>conflict)
+                                .orElseGet(() -> new Reply.Done<>(RemoteStreams.of(reply, system))));
     }
 }

@@ -26,7 +26,7 @@ final class BootRegistration {
      *
      * @param now the current time on a monotonic clock
      */
-    boolean isDueAgain(long newestGeneration, Duration now) {
+    boolean shouldRegisterAgain(long newestGeneration, Duration now) {
         if (newestGeneration != lastSeenGeneration) {
             lastSeenGeneration = newestGeneration;
             generationChangedAt = now;

@@ -103,7 +103,7 @@ final class ClusterJoiner {
                 }
                 if (!isJoining()
                         && generation < 0
-                        && registration.isDueAgain(
+                        && registration.shouldRegisterAgain(
                                 formation.newestGeneration(),
                                 Duration.ofNanos(System.nanoTime()))) {
                     LOG.info(
@@ -221,7 +221,7 @@ final class ClusterJoiner {
 
     private boolean restartIfExcluded(ExclusionDetector detector) {
         boolean isExcluded =
-                detector.isExcluded(
+                detector.updateAndCheckExcluded(
                         votingMembers(),
                         nodeDirectory.nodes().stream().filter(NodeDirectory.Node::voter).count(),
                         hasQuorum.getAsBoolean(),

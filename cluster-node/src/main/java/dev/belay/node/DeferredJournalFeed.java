@@ -17,8 +17,8 @@ final class DeferredJournalFeed implements JournalFeed {
     }
 
     @Override
-    public CompletionStage<List<Entry>> read(long from, int max) {
-        return delegate.thenCompose(feed -> feed.read(from, max));
+    public CompletionStage<List<Entry>> read(long fromOffset, int maxEntries) {
+        return delegate.thenCompose(feed -> feed.read(fromOffset, maxEntries));
     }
 
     @Override
@@ -27,7 +27,7 @@ final class DeferredJournalFeed implements JournalFeed {
     }
 
     @Override
-    public Runnable onAppend(Runnable listener) {
-        return delegate.join().onAppend(listener);
+    public Runnable addAppendListener(Runnable listener) {
+        return delegate.join().addAppendListener(listener);
     }
 }

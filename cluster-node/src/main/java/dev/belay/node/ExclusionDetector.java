@@ -37,7 +37,7 @@ final class ExclusionDetector {
      * @param hasQuorum whether this node is in contact with a Raft quorum
      * @param now the current time on a monotonic clock
      */
-    boolean isExcluded(
+    boolean updateAndCheckExcluded(
             Collection<VotingMember> members, long voterCount, boolean hasQuorum, Duration now) {
         if (2 * countMembers(members) > voterCount || !hasQuorum) {
             inMinoritySince = null;

@@ -48,8 +48,8 @@ final class Features {
     private static final Logger LOG = LoggerFactory.getLogger(Features.class);
 
     private final NodeContext node;
-    private final AccountCache accounts;
-    private final Consumer<PeriodicTask> taskRunner;
+    private final AccountCache accountCache;
+    private final Consumer<PeriodicTask> taskStarter;
     private final List<Feature> features = new ArrayList<>();
 
     /**
@@ -57,7 +57,7 @@ final class Features {
      *
      * @param accountsListener called every second with true if the cluster has user accounts, or
      *     false otherwise
-     * @param recordVersion records the cluster version in the data directory
+     * @param versionRecorder records the cluster version in the data directory
      */
     record Dependencies(
             JournalFeed feed,
@@ -66,62 +66,62 @@ final class Features {
             DrillRunner.DrillActorGateway drills,
             Optional<BulkQueue> bulkQueue,
             Consumer<Boolean> accountsListener,
-            IntConsumer recordVersion,
+            IntConsumer versionRecorder,
             Runnable restartNode,
             Runnable leaveCluster) {}
 
-    private Features(NodeContext node, AccountCache accounts, Consumer<PeriodicTask> taskRunner) {
+    private Features(NodeContext node, AccountCache accountCache, Consumer<PeriodicTask> taskStarter) {
         this.node = node;
-        this.accounts = accounts;
-        this.taskRunner = taskRunner;
+        this.accountCache = accountCache;
+        this.taskStarter = taskStarter;
     }
 
     /**
      * Starts all features and the API server.
      *
-     * @param taskRunner starts a task, and stops it when the node stops
+     * @param taskStarter starts a task, and stops it when the node stops
      */
     static void start(
-            NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskRunner) {
-        var accounts =
+            NodeContext node, Dependencies dependencies, Consumer<PeriodicTask> taskStarter) {
+        var accountCache =
                 new AccountCache(
                         node,
                         () ->
                                 NodeGuardian.initAccountsRegion(
                                         node.system(), node.settings().nodeDirectory()),
                         dependencies.accountsListener());
-        new Features(node, accounts, taskRunner).start(dependencies);
+        new Features(node, accountCache, taskStarter).start(dependencies);
     }
 
     private void start(Dependencies dependencies) {
-        add(UpgradeFeature.of(node, dependencies.recordVersion()));
-        add(MembershipFeature.of(node, dependencies.restartNode(), dependencies.leaveCluster()));
-        add(AccessFeature.of(node, accounts));
-        add(EncryptionFeature.of(node, dependencies.tunnel()));
-        add(ImageFeature.of(node));
-        add(new Feature(VmFeature::resources));
+        addAndStart(UpgradeFeature.of(node, dependencies.versionRecorder()));
+        addAndStart(MembershipFeature.of(node, dependencies.restartNode(), dependencies.leaveCluster()));
+        addAndStart(AccessFeature.of(node, accountCache));
+        addAndStart(EncryptionFeature.of(node, dependencies.tunnel()));
+        addAndStart(ImageFeature.of(node));
+        addAndStart(new Feature(VmFeature::resources));
         var staging =
                 dependencies
                         .bulkQueue()
                         .map(bulkQueue -> new ImportStagingArea(node.settings(), bulkQueue));
-        add(ImportFeature.of(node, staging));
-        add(AdoptionFeature.of(node, staging));
-        add(ServerFeature.of(node));
-        add(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
-        add(DrillFeature.of(node, dependencies.drills()));
-        add(BackupFeature.of(node));
+        addAndStart(ImportFeature.of(node, staging));
+        addAndStart(AdoptionFeature.of(node, staging));
+        addAndStart(ServerFeature.of(node));
+        addAndStart(StatusFeature.of(node, dependencies.feed(), dependencies.leaseRenewer()));
+        addAndStart(DrillFeature.of(node, dependencies.drills()));
+        addAndStart(BackupFeature.of(node));
         var configuredEndpoint = RemoteEndpoint.resolve(node.settings());
-        add(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
+        addAndStart(AlertFeature.of(node, configuredEndpoint, this::allowsRemoteLogin));
         var endpoint =
                 node.settings()
                         .savedMembers()
                         .flatMap(_ -> MembershipFeature.openJoinPort(node, configuredEndpoint))
                         .map(configuredEndpoint::withJoinPortFingerprint)
                         .orElse(configuredEndpoint);
-        serve(endpoint);
+        startApiServer(endpoint);
         endpoint.remoteEndpoint()
                 .ifPresent(remote ->
-                        taskRunner.accept(
+                        taskStarter.accept(
                                 RemoteEndpoint.createTask(
                                         node.system(),
                                         remote,
@@ -130,7 +130,7 @@ final class Features {
     }
 
     private boolean allowsRemoteLogin() {
-        return accounts.accounts().requiresAuthentication()
+        return accountCache.accounts().requiresAuthentication()
                 || node.settings().isEnabled("http.remote");
     }
 
@@ -138,9 +138,9 @@ final class Features {
      * Adds a feature and starts its tasks without waiting for the remaining features. The cluster
      * cannot form until the tasks of the first few features are running.
      */
-    private void add(Feature feature) {
+    private void addAndStart(Feature feature) {
         features.add(feature);
-        feature.tasks().forEach(taskRunner);
+        feature.tasks().forEach(taskStarter);
     }
 
     private Route route(Endpoint endpoint) {
@@ -149,17 +149,17 @@ final class Features {
                 features.stream()
                         .flatMap(feature -> feature.resources().apply(api).stream())
                         .toList(),
-                new AccessControl(api, accounts));
+                new AccessControl(api, accountCache));
     }
 
-    private void serve(Endpoint endpoint) {
+    private void startApiServer(Endpoint endpoint) {
         var url =
                 "%s://%s:%d/api/v1"
                         .formatted(endpoint.scheme(), endpoint.address(), endpoint.port());
         try {
             HttpServer.start(node.system(), endpoint, route(endpoint)).toCompletableFuture().get();
             LOG.info("API listening on {}", url);
-            if (endpoint.isOpenToAll() && !accounts.accounts().requiresAuthentication()) {
+            if (endpoint.isExposedWithoutToken() && !accountCache.accounts().requiresAuthentication()) {
                 LOG.warn(
                         "NO AUTHENTICATION: {} requires no authentication, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file (see {}), or block remote access to this port",
                         url,

@@ -49,7 +49,7 @@ final class GracefulShutdown {
 
     /**
      * The timeouts of all shutdown steps must add up to less than the shortest {@link
-     * ShutdownLimit}.
+     * SystemdStopTimeout}.
      */
     private static final Duration MIGRATION_TIMEOUT = Duration.ofSeconds(90);
 
@@ -79,7 +79,7 @@ final class GracefulShutdown {
     private final ClusterModel model;
     private final Wiring wiring;
     private final Hypervisor hypervisor;
-    private final VoterShutdownDelay voterDelay;
+    private final VoterShutdownDelay voterShutdownDelay;
 
     /**
      * This file exists while the server is in maintenance mode because of a shutdown. If it still
@@ -96,10 +96,10 @@ final class GracefulShutdown {
             ClusterModel model,
             Wiring wiring,
             Hypervisor hypervisor,
-            VoterShutdownDelay voterDelay,
+            VoterShutdownDelay voterShutdownDelay,
             Path dataDir) {
         this.hypervisor = hypervisor;
-        this.voterDelay = voterDelay;
+        this.voterShutdownDelay = voterShutdownDelay;
         this.system = system;
         this.self = self;
         this.model = model;
@@ -117,11 +117,11 @@ final class GracefulShutdown {
             ClusterModel model,
             Wiring wiring,
             Hypervisor hypervisor,
-            VoterShutdownDelay voterDelay,
+            VoterShutdownDelay voterShutdownDelay,
             Path dataDir) {
         var shutdown =
-                new GracefulShutdown(system, self, model, wiring, hypervisor, voterDelay, dataDir);
-        onShutdown(system, shutdown::shutDownServer);
+                new GracefulShutdown(system, self, model, wiring, hypervisor, voterShutdownDelay, dataDir);
+        runOnMachineShutdown(system, shutdown::shutDownServer);
         Thread.ofVirtual().name("after-the-last-goodbye").start(shutdown::endLeftoverMaintenance);
     }
 
@@ -129,25 +129,25 @@ final class GracefulShutdown {
      * Registers a witness's shutdown task. A witness runs no VMs, but the servers may need its Raft
      * vote until their VMs have stopped.
      */
-    static void registerForWitness(ActorSystem<?> system, VoterShutdownDelay voterDelay) {
-        onShutdown(
+    static void registerForWitness(ActorSystem<?> system, VoterShutdownDelay voterShutdownDelay) {
+        runOnMachineShutdown(
                 system,
                 () -> {
-                    voterDelay.announceShutdown();
-                    waitWhileVoteNeeded(voterDelay, TOTAL_TIMEOUT);
+                    voterShutdownDelay.announceShutdown();
+                    waitWhileVoteNeeded(voterShutdownDelay, TOTAL_TIMEOUT);
                 });
     }
 
-    private static void onShutdown(ActorSystem<?> system, Runnable task) {
-        var shutdown = CoordinatedShutdown.get(system);
-        shutdown.addTask(
+    private static void runOnMachineShutdown(ActorSystem<?> system, Runnable task) {
+        var coordinatedShutdown = CoordinatedShutdown.get(system);
+        coordinatedShutdown.addTask(
                 "goodbye",
                 "leave",
                 () ->
                         CompletableFuture.supplyAsync(
                                 () -> {
                                     boolean isDowned =
-                                            shutdown.getShutdownReason()
+                                            coordinatedShutdown.getShutdownReason()
                                                     .filter(
                                                             CoordinatedShutdown
                                                                             .clusterDowningReason()
@@ -161,9 +161,9 @@ final class GracefulShutdown {
                                 Thread::startVirtualThread));
     }
 
-    private static void waitWhileVoteNeeded(VoterShutdownDelay voterDelay, Duration timeout) {
+    private static void waitWhileVoteNeeded(VoterShutdownDelay voterShutdownDelay, Duration timeout) {
         try {
-            voterDelay.waitWhileVoteNeeded(timeout);
+            voterShutdownDelay.waitWhileVoteNeeded(timeout);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -183,14 +183,14 @@ final class GracefulShutdown {
     private void shutDownServer() {
         LOG.warn("system is shutting down; evacuating VMs");
         var start = TimeMark.now();
-        Thread.ofVirtual().name("release-disk-jobs").start(this::releaseDiskJobs);
-        voterDelay.announceShutdown();
+        Thread.ofVirtual().name("release-disk-jobs").start(this::reportDiskJobsAsFinished);
+        voterShutdownDelay.announceShutdown();
         try {
             evacuate();
         } catch (RuntimeException e) {
             LOG.error("evacuation failed; failover will wait for this server's lease to expire", e);
         }
-        wiring.tellServer(self, new ServerNode.Leave());
+        wiring.tellServerActor(self, new ServerNode.Leave());
         boolean allVmsStopped =
                 Await.until(
                         VM_STOP_TIMEOUT,
@@ -211,17 +211,17 @@ final class GracefulShutdown {
             deleteMarker();
         }
         waitWhileVoteNeeded(
-                voterDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
+                voterShutdownDelay, TOTAL_TIMEOUT.plus(extraMigrationTime).minus(start.elapsed()));
     }
 
     /**
      * Repeatedly reports disk jobs, such as backups, as finished so that they cannot block the
      * evacuation. This method runs until the process exits.
      */
-    private void releaseDiskJobs() {
+    private void reportDiskJobsAsFinished() {
         do {
             for (var replica : hypervisor.replicas().runningReplicas()) {
-                var name = replica.runRight().vm();
+                var name = replica.replicaId().vm();
                 var state = model.vms().get(name);
                 if (state != null) {
                     var entity =
@@ -241,7 +241,7 @@ final class GracefulShutdown {
         try {
             hypervisor
                     .replicas()
-                    .preserveDiskCopies()
+                    .flushDiskCopies()
                     .toCompletableFuture()
                     .get(DISK_FLUSH_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
@@ -263,15 +263,15 @@ final class GracefulShutdown {
             if (!tryRequest(new ServerInput.BeginMaintenance(allowRestart))) {
                 return;
             }
-            BooleanSupplier isEvacuationSettled =
+            BooleanSupplier isEvacuationDoneOrStuck =
                     () -> {
-                        boolean isAwaitingPeer =
+                        boolean isAwaitingPeerStartup =
                                 model.view().isAnotherServerInitializing(self)
                                         && !peerStartupDeadline.hasPassed();
                         return remainingVms()
                                 .filter(vms ->
                                         vms.isEmpty()
-                                                || (!isAwaitingPeer
+                                                || (!isAwaitingPeerStartup
                                                         && vms.stream()
                                                                 .noneMatch(
                                                                         VmEvacuationStatus
@@ -281,10 +281,10 @@ final class GracefulShutdown {
             if (!Await.until(
                             allowRestart ? RESTART_TIMEOUT : MIGRATION_TIMEOUT,
                             POLL_MILLIS,
-                            isEvacuationSettled)
+                            isEvacuationDoneOrStuck)
                     && !allowRestart) {
                 var extraTimeStart = TimeMark.now();
-                awaitRunningMigrations(isEvacuationSettled);
+                awaitRunningMigrations(isEvacuationDoneOrStuck);
                 extraMigrationTime = extraTimeStart.elapsed();
             }
             if (remainingVms().filter(List::isEmpty).isPresent()) {
@@ -294,9 +294,9 @@ final class GracefulShutdown {
         }
     }
 
-    private void awaitRunningMigrations(BooleanSupplier isEvacuationSettled) {
-        var deadline = TimeMark.after(ShutdownLimit.ofThisMachine().extraTime());
-        BooleanSupplier isDone = () -> deadline.hasPassed() || isEvacuationSettled.getAsBoolean();
+    private void awaitRunningMigrations(BooleanSupplier isEvacuationDoneOrStuck) {
+        var deadline = TimeMark.after(SystemdStopTimeout.ofThisMachine().extraTime());
+        BooleanSupplier isDone = () -> deadline.hasPassed() || isEvacuationDoneOrStuck.getAsBoolean();
         while (!Await.until(MIGRATION_CHECK_INTERVAL, POLL_MILLIS, isDone)) {
             var transfers = hypervisor.inspector().transfers();
             if (transfers.isEmpty()) {

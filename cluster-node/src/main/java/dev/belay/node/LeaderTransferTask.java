@@ -34,7 +34,7 @@ final class LeaderTransferTask {
 
     void poll() {
         if (!journal.isLeader()) {
-            policy = policy.pollAsFollower();
+            policy = policy.skipPoll();
             return;
         }
         var leaderCandidates = journal.leaderCandidates();
@@ -45,7 +45,7 @@ final class LeaderTransferTask {
                         .map(node -> toVoter(node, leaderCandidates, view))
                         .toList();
         var decision = policy.poll(nodeDirectory.self(), voters);
-        policy = decision.next();
+        policy = decision.nextPolicy();
         decision.transferTo().ifPresent(this::transferLeadership);
     }
 

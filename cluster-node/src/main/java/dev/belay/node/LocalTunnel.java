@@ -40,7 +40,7 @@ public final class LocalTunnel {
         Supplier<String> localAddress =
                 () ->
                         lastAddress.updateAndGet(
-                                previous -> resolve(settings.self().address()).orElse(previous));
+                                previous -> resolveHost(settings.self().address()).orElse(previous));
         var tunnel =
                 new Tunnel(
                         new Tunnel.Settings(
@@ -49,10 +49,10 @@ public final class LocalTunnel {
                                 settings.intValue("tunnel.port"),
                                 settings.livenessPorts().node(),
                                 settings.intValue("cluster.join-port"),
-                                findProgram(settings.stringValue("tunnel.program"))),
-                        LocalTunnel::run,
+                                findWireGuardGo(settings.stringValue("tunnel.program"))),
+                        LocalTunnel::runCommand,
                         new TunnelFirewall(
-                                LocalTunnel::run, firewallPorts(settings, localAddress)));
+                                LocalTunnel::runCommand, firewallPorts(settings, localAddress)));
         tunnel.start();
         new PeriodicTask("tunnel", "maintain the tunnel", tunnel::poll).start();
         return tunnel;
@@ -61,7 +61,7 @@ public final class LocalTunnel {
     /**
      * Resolves a host name, because WireGuard accepts only IP addresses. Returns empty on failure.
      */
-    public static Optional<String> resolve(String host) {
+    public static Optional<String> resolveHost(String host) {
         try {
             return Optional.of(
                     InetAddress.getByName(HostAddress.withoutBrackets(host)).getHostAddress());
@@ -70,11 +70,11 @@ public final class LocalTunnel {
         }
     }
 
-    private static String findProgram(String configuredPath) {
+    private static String findWireGuardGo(String configuredPath) {
         return QemuSettings.findProgram(configuredPath, "wireguard-go").toString();
     }
 
-    public static SystemTools.Result run(String input, List<String> command) {
+    public static SystemTools.Result runCommand(String input, List<String> command) {
         return run(COMMAND_TIMEOUT, input, command);
     }
 
@@ -83,9 +83,9 @@ public final class LocalTunnel {
         return new SystemTools.Result(result.isSuccess(), result.output());
     }
 
-    public static WireGuard detectWireGuard(String program) {
+    public static WireGuard detectWireGuard(String configuredPath) {
         return WireGuard.detect(
-                (input, command) -> run(DETECTION_TIMEOUT, input, command), findProgram(program));
+                (input, command) -> run(DETECTION_TIMEOUT, input, command), findWireGuardGo(configuredPath));
     }
 
     private static TunnelFirewall.Ports firewallPorts(
@@ -97,11 +97,11 @@ public final class LocalTunnel {
                                 settings.intValue("cluster.port"),
                                 settings.intValue("journal.port"),
                                 settings.livenessPorts().node(),
-                                settings.livenessPorts().replicas())),
+                                settings.livenessPorts().watchdogs())),
                 settings.intValue("detour.port"),
                 new TreeSet<>(
                         List.of(
                                 settings.intValue("cluster.join-port"),
-                                settings.endpoint().port())));
+                                settings.httpEndpoint().port())));
     }
 }

@@ -18,20 +18,20 @@ import java.util.function.Supplier;
 /**
  * The host facilities that a server needs to run VMs.
  *
- * @param uplinks starts monitoring the client-facing NICs; must be called only once
+ * @param uplinksFactory starts monitoring the client-facing NICs; must be called only once
  * @param bulkQueue the queue for long-running disk operations
  */
-public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueue bulkQueue) {
+public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory, BulkQueue bulkQueue) {
     /** Creates a machine with a new {@link BulkQueue}, which is not shared with the hypervisor. */
-    public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks) {
-        this(hypervisor, uplinks, new BulkQueue());
+    public Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory) {
+        this(hypervisor, uplinksFactory, new BulkQueue());
     }
 
     /** Creates the production implementation, which uses QEMU and the Linux kernel. */
     static Machine create(NodeSettings settings) {
         var peerBuildsPoller =
                 new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
-        peerBuildsPoller.task().start();
+        peerBuildsPoller.createTask().start();
         var hypervisor =
                 new QemuHypervisor(
                         withNumericAddress(settings.qemu()),
@@ -61,7 +61,7 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinks, BulkQueu
         return address.contains(":")
                 ? qemuSettings
                 : QemuSettingsBuilder.builder(qemuSettings)
-                        .nbdAddress(LocalTunnel.resolve(address).orElse(address))
+                        .nbdAddress(LocalTunnel.resolveHost(address).orElse(address))
                         .build();
     }
 

@@ -69,7 +69,7 @@ final class NodeGuardian {
      * The components for running VMs. They exist on a server, but not on a witness (a node that
      * only votes).
      */
-    record ServerComponents(
+    record ServerServices(
             Hypervisor hypervisor,
             CompletionStage<List<ReplicaStatus>> existingReplicas,
             LeaseRenewer leaseRenewer,
@@ -95,7 +95,7 @@ final class NodeGuardian {
             ClusterModel model,
             FenceAgent fenceAgent,
             DisarmCountdown disarmCountdown,
-            Optional<ServerComponents> serverComponents,
+            Optional<ServerServices> serverServices,
             CompletableFuture<Actors> actorsStarted) {
         return Behaviors.setup(context -> {
             var failureDetector =
@@ -115,13 +115,13 @@ final class NodeGuardian {
                             settings.leaseTerms().expiryWait(),
                             settings.duration("calm.cool-down"),
                             fenceAgent,
-                            settings.fenceAfterSilence(),
+                            settings.silenceBeforeFencing(),
                             failureDetector,
-                            JournalExtension.get(context.getSystem()).journal()::version);
+                            JournalExtension.get(context.getSystem()).journal()::clusterVersion);
             initSharding(context, settings, model, wiring, disarmCountdown);
-            serverComponents.ifPresent(components -> {
-                spawnServer(context, settings, wiring, components);
-                spawnUplinkFailover(context, settings, wiring, components.uplinks());
+            serverServices.ifPresent(services -> {
+                spawnServer(context, settings, wiring, services);
+                spawnUplinkFailover(context, settings, wiring, services.uplinks());
                 context.spawn(
                         DrillActor.create(
                                 new KernelIsolation(
@@ -133,13 +133,13 @@ final class NodeGuardian {
                     new NodeVersions(
                             system,
                             settings.nodeDirectory(),
-                            JournalExtension.get(system).journal()::version);
+                            JournalExtension.get(system).journal()::clusterVersion);
             var admin =
                     context.spawn(
                             AdminActor.create(
                                     versions,
                                     input -> KryoSerializer.codec(system).requiredVersion(input),
-                                    wiring::tellServer),
+                                    wiring::tellServerActor),
                             "admin");
             actorsStarted.complete(new Actors(wiring, admin, versions));
             return Behaviors.empty();
@@ -264,20 +264,20 @@ final class NodeGuardian {
             ActorContext<Message> context,
             NodeSettings settings,
             Wiring wiring,
-            ServerComponents components) {
+            ServerServices services) {
         var sharding = ClusterSharding.get(context.getSystem());
         var self = settings.self();
         var serverNode =
                 context.spawn(
                         ServerNode.create(
                                 new ServerNode.Dependencies(
-                                        components.hypervisor(),
-                                        components.existingReplicas(),
-                                        components.leaseRenewer(),
-                                        components.incarnationFile(),
-                                        components.epochFloors(),
+                                        services.hypervisor(),
+                                        services.existingReplicas(),
+                                        services.leaseRenewer(),
+                                        services.incarnationFile(),
+                                        services.epochFloors(),
                                         settings.bootId(),
-                                        settings.memoryMiB(),
+                                        settings.vmMemoryCapacityMiB(),
                                         settings.maxConcurrentStarts(),
                                         settings.leaseTerms(),
                                         join ->
@@ -292,7 +292,7 @@ final class NodeGuardian {
                                                                         settings
                                                                                         .shouldChangeLeaseTerms()
                                                                                 && !isAdmitted(
-                                                                                        components))),
+                                                                                        services))),
                                         incarnation ->
                                                 entityRef(
                                                                 sharding,
@@ -308,16 +308,16 @@ final class NodeGuardian {
                                         onPeerLost ->
                                                 PairHeartbeats.create(
                                                         settings.lockstepHeartbeatTimeout(),
-                                                        components.leaseRenewer(),
-                                                        components.hypervisor().pairs(),
-                                                        wiring::tellPairHeartbeats,
+                                                        services.leaseRenewer(),
+                                                        services.hypervisor().pairs(),
+                                                        wiring::tellHeartbeatActor,
                                                         onPeerLost),
                                         ServerHealth.create(
                                                 new ServerHealth.Dependencies(
-                                                        Sensors.of(settings, components.uplinks()),
+                                                        Sensors.of(settings, services.uplinks()),
                                                         settings.duration("calm.cool-down"),
                                                         wiring::failoverCandidates,
-                                                        components.hypervisor().inspector()
+                                                        services.hypervisor().inspector()
                                                                 ::recheckEligibility,
                                                         input ->
                                                                 entityRef(
@@ -341,8 +341,8 @@ final class NodeGuardian {
                         new UplinkFailoverActor.Dependencies(
                                 settings.self().name(),
                                 uplinks,
-                                wiring::uplinkHelpers,
-                                wiring::tellUplinkFailover,
+                                wiring::uplinkRelayCandidates,
+                                wiring::tellUplinkFailoverActor,
                                 UPLINK_POLL_INTERVAL,
                                 (int)
                                         settings.duration("detour.trust-after")
@@ -355,8 +355,8 @@ final class NodeGuardian {
      * cluster to adopt its lease settings. Otherwise two servers with different settings would
      * overwrite each other's values forever.
      */
-    private static boolean isAdmitted(ServerComponents components) {
-        return !components.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);
+    private static boolean isAdmitted(ServerServices services) {
+        return !services.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);
     }
 
     private static <M> EntityRef<M> entityRef(

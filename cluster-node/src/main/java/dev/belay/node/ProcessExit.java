@@ -44,7 +44,7 @@ final class ProcessExit {
     static synchronized void halt(int exitCode) {
         try {
             haltHook.run();
-            flushLog();
+            flushAndCloseLog();
         } finally {
             Runtime.getRuntime().halt(exitCode);
         }
@@ -86,7 +86,7 @@ final class ProcessExit {
                                                     TimeUnit.SECONDS)
                                             .join();
                                     synchronized (FLUSH_LOCK) {
-                                        flushLog();
+                                        flushAndCloseLog();
                                     }
                                 }));
     }
@@ -95,7 +95,7 @@ final class ProcessExit {
      * Flushes the asynchronous appenders by stopping them. Stopping all of Logback would hang if
      * the console is blocked.
      */
-    private static void flushLog() {
+    private static void flushAndCloseLog() {
         if (LoggerFactory.getLogger(Logger.ROOT_LOGGER_NAME) instanceof Logger root) {
             root.iteratorForAppenders()
                     .forEachRemaining(appender -> {

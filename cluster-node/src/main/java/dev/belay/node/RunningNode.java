@@ -33,7 +33,7 @@ import dev.belay.http.TaskRegistry;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.VmName;
-import dev.belay.node.NodeGuardian.ServerComponents;
+import dev.belay.node.NodeGuardian.ServerServices;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.os.HostPauseDetector;
@@ -134,42 +134,42 @@ public final class RunningNode {
         var leaseAuthority =
                 new FallbackLeaseAuthority(
                         settings.nodeDirectory(), settings.livenessPorts().node());
-        var serverComponents =
+        var serverServices =
                 settings.self().role() == Role.SERVER
                         ? Optional.of(
-                                startServerComponents(
+                                startServerServices(
                                         settings, leaseAuthority, machineFactory.apply(settings)))
-                        : Optional.<ServerComponents>empty();
+                        : Optional.<ServerServices>empty();
         var disarmCountdown = new DisarmCountdown();
         var livenessPort =
                 openLivenessPort(
                         settings,
-                        serverComponents.map(ServerComponents::leaseRenewer),
+                        serverServices.map(ServerServices::leaseRenewer),
                         disarmCountdown);
-        serverComponents.ifPresent(components ->
-                livenessPort.setQemuBuilds(components.hypervisor().inspector().qemuBuilds()));
-        var endpoint = settings.endpoint();
+        serverServices.ifPresent(services ->
+                livenessPort.setQemuBuilds(services.hypervisor().inspector().qemuBuilds()));
+        var endpoint = settings.httpEndpoint();
         BindCheck.requireBindable(endpoint.address(), endpoint.port(), "belay.http.port");
         DataDirectory.recordOwner(settings.dataDir(), settings.self().name().value());
         var journal =
                 startJournal(
-                        settings, () -> serverComponents.ifPresent(RunningNode::invalidateDisks));
+                        settings, () -> serverServices.ifPresent(RunningNode::invalidateDisks));
         // Do this after starting the journal, because Ratis (the Raft library) installs its own
         // handler, which ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
         leaseAuthority.setLocalAuthority(journal);
         livenessPort.setLeaseAuthority(journal);
-        livenessPort.setApiOpenToAll(endpoint.isOpenToAll());
+        livenessPort.setApiOpenToAll(endpoint.isExposedWithoutToken());
         livenessPort.setVersionUpgradeListener(version -> recordClusterVersion(settings, version));
         var node =
                 startActors(
-                        settings, journal, serverComponents, disarmCountdown, livenessPort, tunnel);
+                        settings, journal, serverServices, disarmCountdown, livenessPort, tunnel);
         ProcessExit.flushLogAfter(node.system.getWhenTerminated());
         livenessPort.setRemovalListener(
-                uid -> QuickSplitBrainResolver.onRemoved(Adapter.toClassic(node.system), uid));
-        serverComponents.ifPresent(components -> {
+                uid -> QuickSplitBrainResolver.onMemberRemoved(Adapter.toClassic(node.system), uid));
+        serverServices.ifPresent(services -> {
             logIfKvmIsMissing(settings);
-            logHypervisorProblems(components.hypervisor().inspector());
+            logHypervisorProblems(services.hypervisor().inspector());
         });
         return node;
     }
@@ -209,8 +209,8 @@ public final class RunningNode {
     }
 
     /** Invalidates the local disk copies, and blocks until that change is durable. */
-    private static void invalidateDisks(ServerComponents components) {
-        components.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
+    private static void invalidateDisks(ServerServices services) {
+        services.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
     }
 
     private static RaftJournal startJournal(NodeSettings settings, Runnable onRollback) {
@@ -269,12 +269,12 @@ public final class RunningNode {
                                 toMap(
                                         node -> savedMembers.get().raftIdOf(node.name()),
                                         node -> node.address() + ":" + port));
-        var raftId = savedMembers.get().raftId();
-        if (!raftId.isEmpty()) {
-            voters.put(raftId, settings.self().address() + ":" + port);
+        var ownRaftId = savedMembers.get().raftId();
+        if (!ownRaftId.isEmpty()) {
+            voters.put(ownRaftId, settings.self().address() + ":" + port);
         }
         return JournalSettings.of(
-                        raftId.isEmpty() ? settings.self().name().value() : raftId,
+                        ownRaftId.isEmpty() ? settings.self().name().value() : ownRaftId,
                         voters,
                         directory)
                 .withBootstrapMode(
@@ -301,12 +301,12 @@ public final class RunningNode {
                 .name("hypervisor-problems")
                 .start(() ->
                         inspector
-                                .problems()
+                                .installationProblems()
                                 .forEach(problem ->
                                         LOG.warn("this server cannot run VMs: {}", problem)));
     }
 
-    private static ServerComponents startServerComponents(
+    private static ServerServices startServerServices(
             NodeSettings settings, LeaseAuthority leaseAuthority, Machine machine) {
         var hypervisor = machine.hypervisor();
         var existingReplicas = hypervisor.replicas().reattach();
@@ -331,13 +331,13 @@ public final class RunningNode {
             leaseRenewer.invalidateGrants();
             hypervisor.replicas().pauseAll();
         });
-        return new ServerComponents(
+        return new ServerServices(
                 hypervisor,
                 existingReplicas,
                 leaseRenewer,
                 incarnationFile,
                 epochFloors,
-                machine.uplinks().get(),
+                machine.uplinksFactory().get(),
                 machine.bulkQueue());
     }
 
@@ -368,13 +368,13 @@ public final class RunningNode {
     private static RunningNode startActors(
             NodeSettings settings,
             RaftJournal journal,
-            Optional<ServerComponents> serverComponents,
+            Optional<ServerServices> serverServices,
             DisarmCountdown disarmCountdown,
             LivenessPort livenessPort,
             Tunnel tunnel) {
         var actorsStarted = new CompletableFuture<NodeGuardian.Actors>();
         var tasks = new CopyOnWriteArrayList<PeriodicTask>();
-        Consumer<PeriodicTask> taskRunner =
+        Consumer<PeriodicTask> taskStarter =
                 task -> {
                     tasks.add(task);
                     task.start();
@@ -385,24 +385,24 @@ public final class RunningNode {
         var peerClocks =
                 new PeerClockMonitor(
                         settings.nodeDirectory(), settings.livenessPorts().node(), disarmCountdown);
-        taskRunner.accept(peerClocks.task());
+        taskStarter.accept(peerClocks.createTask());
         var apiExposure =
                 new ApiExposureTracker(
                         settings.nodeDirectory(),
                         settings.livenessPorts().node(),
-                        settings.endpoint().isOpenToAll());
-        taskRunner.accept(apiExposure.task());
-        var agents = settings.fenceAgents().agents();
-        var agentMetadata = new FenceAgentMetadata();
-        var agentLock = new FenceAgentLock();
-        var agentProgram = new FenceAgentProgram(agents, agentMetadata, agentLock);
-        var agentMonitor =
+                        settings.httpEndpoint().isExposedWithoutToken());
+        taskStarter.accept(apiExposure.createTask());
+        var fenceAgents = settings.fenceAgents().agents();
+        var fenceMetadata = new FenceAgentMetadata();
+        var fenceAgentLock = new FenceAgentLock();
+        var fenceAgentProgram = new FenceAgentProgram(fenceAgents, fenceMetadata, fenceAgentLock);
+        var fenceAgentMonitor =
                 new FenceAgentMonitor(
                         settings.nodeDirectory(),
-                        agents,
-                        new FenceAgentCheck(agentMetadata),
-                        agentLock,
-                        agentProgram,
+                        fenceAgents,
+                        new FenceAgentCheck(fenceMetadata),
+                        fenceAgentLock,
+                        fenceAgentProgram,
                         model::isReachable,
                         new FenceAgentReport(settings.dataDir()));
         var system =
@@ -410,22 +410,22 @@ public final class RunningNode {
                         NodeGuardian.create(
                                 settings,
                                 model,
-                                agentProgram,
+                                fenceAgentProgram,
                                 disarmCountdown,
-                                serverComponents,
+                                serverServices,
                                 actorsStarted),
                         "belay",
                         ActorSystemSetup.create(
                                 BootstrapSetup.create(settings.pekkoConfig()),
                                 new JournalSetup(journal),
                                 KryoSerializer.setup(),
-                                new VersionSetup(journal::version),
+                                new VersionSetup(journal::clusterVersion),
                                 new ReconnectingServers(),
                                 new PartitionWorkload(
                                         settings.nodeDirectory(),
                                         model,
                                         journal::hasQuorumContact)));
-        Runnable restart = () -> exitForRestart(settings, serverComponents);
+        Runnable restart = () -> exitForRestart(settings, serverServices);
         restartWhenDowned(system, restart);
         feed.setDelegate(JournalExtension.get(system).feed());
         model.start();
@@ -439,12 +439,12 @@ public final class RunningNode {
                         restart);
         joiner.start();
         var startup =
-                new StartupProgress(joiner::isMember, journal::readNewestOffset, model::hasRead);
+                new StartupProgress(joiner::isMember, journal::readNewestOffset, model::hasReadUpTo);
         startup.start();
         var actors = actorsStarted.join();
         var wiring = actors.wiring();
         if (settings.self().voter()) {
-            taskRunner.accept(
+            taskStarter.accept(
                     new PeriodicTask(
                             "leader-placing",
                             "check Raft leader placement",
@@ -457,40 +457,40 @@ public final class RunningNode {
                         () -> model.activeVms().values(),
                         vm -> wiring.coordinatedVms().contains(vm),
                         wiring::activateEntity);
-        taskRunner.accept(
+        taskStarter.accept(
                 new PeriodicTask(
                         "decider-watch", "start VM coordinators", activator::activateEntities));
-        var voterDelay =
+        var shutdownDelay =
                 new VoterShutdownDelay(
                         settings.nodeDirectory(),
                         model::mayBeRunningVms,
                         livenessPort,
                         settings.livenessPorts().node());
-        serverComponents.ifPresentOrElse(
-                components ->
+        serverServices.ifPresentOrElse(
+                services ->
                         GracefulShutdown.registerForServer(
                                 system,
                                 settings.self().name(),
                                 model,
                                 wiring,
-                                components.hypervisor(),
-                                voterDelay,
+                                services.hypervisor(),
+                                shutdownDelay,
                                 settings.dataDir()),
-                () -> GracefulShutdown.registerForWitness(system, voterDelay));
+                () -> GracefulShutdown.registerForWitness(system, shutdownDelay));
         system.getWhenTerminated()
                 .whenComplete((_, _) -> {
                     List.copyOf(tasks).reversed().forEach(PeriodicTask::close);
-                    agentMonitor.close();
+                    fenceAgentMonitor.close();
                     retryingFeed.close();
                     startup.close();
                     model.close();
-                    serverComponents.ifPresent(components -> components.leaseRenewer().close());
+                    serverServices.ifPresent(services -> services.leaseRenewer().close());
                     journal.close();
                 });
-        var leaseRenewer = serverComponents.map(ServerComponents::leaseRenewer);
+        var leaseRenewer = serverServices.map(ServerServices::leaseRenewer);
         var statusSources = new StatusSources();
         var status =
-                new NodeStatus(
+                new ClusterStatusReader(
                         settings,
                         model,
                         journal,
@@ -499,7 +499,7 @@ public final class RunningNode {
                         actors.versions(),
                         peerClocks,
                         apiExposure,
-                        agentMonitor,
+                        fenceAgentMonitor,
                         statusSources);
         var admin =
                 new AdminClient(system, actors.admin(), status, VmNameRegistry.of(model, journal));
@@ -515,12 +515,12 @@ public final class RunningNode {
                         actors.versions(),
                         startup::isCaughtUp,
                         livenessPort,
-                        serverComponents.map(components -> components.hypervisor().inspector()),
+                        serverServices.map(services -> services.hypervisor().inspector()),
                         statusSources,
                         new TaskRegistry());
         Consumer<Boolean> accountsListener =
                 hasAccounts -> {
-                    boolean isApiOpenToAll = settings.endpoint().isOpenToAll() && !hasAccounts;
+                    boolean isApiOpenToAll = settings.httpEndpoint().isExposedWithoutToken() && !hasAccounts;
                     livenessPort.setApiOpenToAll(isApiOpenToAll);
                     apiExposure.setLocalApiOpen(isApiOpenToAll);
                 };
@@ -531,13 +531,13 @@ public final class RunningNode {
                         leaseRenewer,
                         tunnel,
                         wiring.drillActorGateway(),
-                        serverComponents.map(ServerComponents::bulkQueue),
+                        serverServices.map(ServerServices::bulkQueue),
                         accountsListener,
                         version -> recordClusterVersion(settings, version),
                         restart,
                         () -> exitAfterRemoval(settings, model, wiring, tunnel)),
-                taskRunner);
-        agentMonitor.start();
+                taskStarter);
+        fenceAgentMonitor.start();
         return new RunningNode(system, wiring);
     }
 
@@ -549,8 +549,8 @@ public final class RunningNode {
         // the process first.
         ProcessExit.setHaltHook(tunnel::tearDown);
         var self = settings.self().name();
-        wiring.tellServer(self, new ServerNode.Leave());
-        Await.until(LEAVE_TIMEOUT, () -> model.server(self).flatMap(ServerState::live).isEmpty());
+        wiring.tellServerActor(self, new ServerNode.Leave());
+        Await.until(LEAVE_TIMEOUT, () -> model.server(self).flatMap(ServerState::asLive).isEmpty());
         ProcessExit.halt(EXIT_CANNOT_REJOIN);
     }
 
@@ -577,17 +577,17 @@ public final class RunningNode {
     }
 
     private static void exitForRestart(
-            NodeSettings settings, Optional<ServerComponents> serverComponents) {
-        serverComponents.ifPresent(components -> {
-            components
+            NodeSettings settings, Optional<ServerServices> serverServices) {
+        serverServices.ifPresent(services -> {
+            services
                     .hypervisor()
                     .pairs()
-                    .extendForNodeRestart(
-                            components.leaseRenewer().heldIncarnation(),
+                    .keepAliveForNodeRestart(
+                            services.leaseRenewer().heldIncarnation(),
                             LeaseTerms.NODE_RESTART_GRACE.minus(settings.leaseDuration()));
             // Wait for one more renewal, so that the VMs can run for a full lease duration while
             // the process restarts.
-            components.leaseRenewer().awaitGrant(FINAL_RENEWAL_TIMEOUT);
+            services.leaseRenewer().awaitGrant(FINAL_RENEWAL_TIMEOUT);
         });
         ProcessExit.halt(EXIT_RESTART);
     }

@@ -17,7 +17,7 @@ final class StartupProgress implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
     private final BooleanSupplier isMember;
-    private final Supplier<CompletionStage<Long>> latestOffset;
+    private final Supplier<CompletionStage<Long>> latestOffsetReader;
     private final LongPredicate hasReadUpTo;
     private final Thread thread;
     private volatile boolean caughtUp;
@@ -25,15 +25,15 @@ final class StartupProgress implements AutoCloseable {
     /**
      * Creates the tracker.
      *
-     * @param latestOffset reads the offset of the latest event from a quorum
+     * @param latestOffsetReader reads the offset of the latest event from a quorum
      * @param hasReadUpTo tests whether this node has read all events up to an offset
      */
     StartupProgress(
             BooleanSupplier isMember,
-            Supplier<CompletionStage<Long>> latestOffset,
+            Supplier<CompletionStage<Long>> latestOffsetReader,
             LongPredicate hasReadUpTo) {
         this.isMember = isMember;
-        this.latestOffset = latestOffset;
+        this.latestOffsetReader = latestOffsetReader;
         this.hasReadUpTo = hasReadUpTo;
         this.thread = Thread.ofVirtual().name("arrival").unstarted(this::awaitCatchUp);
     }
@@ -62,7 +62,7 @@ final class StartupProgress implements AutoCloseable {
     private long fetchLatestOffset() throws InterruptedException {
         while (true) {
             try {
-                return latestOffset.get().toCompletableFuture().get();
+                return latestOffsetReader.get().toCompletableFuture().get();
             } catch (ExecutionException _) {
                 // No need to log this: the readiness check reports problems with the journal.
                 Thread.sleep(RETRY_INTERVAL);

@@ -25,8 +25,8 @@ final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
     }
 
     @Override
-    public CompletionStage<List<Entry>> read(long from, int max) {
-        return delegate.read(from, max)
+    public CompletionStage<List<Entry>> read(long fromOffset, int maxEntries) {
+        return delegate.read(fromOffset, maxEntries)
                 .thenApply(entries -> {
                     shouldRetry = false;
                     return entries;
@@ -34,7 +34,7 @@ final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
                 .exceptionallyCompose(failure ->
                         shouldRetry
                                 ? CompletableFuture.runAsync(() -> {}, retryExecutor)
-                                        .thenCompose(_ -> read(from, max))
+                                        .thenCompose(_ -> read(fromOffset, maxEntries))
                                 : CompletableFuture.failedStage(failure));
     }
 
@@ -44,8 +44,8 @@ final class StartupRetryingFeed implements JournalFeed, AutoCloseable {
     }
 
     @Override
-    public Runnable onAppend(Runnable listener) {
-        return delegate.onAppend(listener);
+    public Runnable addAppendListener(Runnable listener) {
+        return delegate.addAppendListener(listener);
     }
 
     /** Stops retrying, because the journal is shutting down with this process. */

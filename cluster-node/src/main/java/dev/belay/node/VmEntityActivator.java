@@ -33,8 +33,8 @@ record VmEntityActivator(
     private static final Duration BATCH_DELAY = Duration.ofMillis(100);
 
     private static final Comparator<Present> HIGHEST_PRIORITY_FIRST =
-            Comparator.comparingInt((Present vm) -> -vm.spec().priority())
-                    .thenComparing(vm -> vm.name().value());
+            Comparator.comparingInt((Present state) -> -state.spec().priority())
+                    .thenComparing(state -> state.name().value());
 
     void activateEntities() throws InterruptedException {
         if (!isLeader.getAsBoolean()) {
@@ -42,9 +42,9 @@ record VmEntityActivator(
         }
         var candidates =
                 activeVms.get().stream()
-                        .filter(vm -> !isEntityLocal.test(vm.name()))
+                        .filter(state -> !isEntityLocal.test(state.name()))
                         .sorted(HIGHEST_PRIORITY_FIRST)
-                        .map(vm -> vm.name())
+                        .map(state -> state.name())
                         .toList();
         for (int i = 0; i < candidates.size(); i++) {
             if (i > 0 && i % BATCH_SIZE == 0) {

@@ -17,10 +17,10 @@ import org.apache.pekko.persistence.typed.PersistenceId;
  * allocate a shard that is never released.
  *
  * @param isKnownLocally tests whether the local read model has the VM
- * @param isInJournal tests whether the Raft log has any event for the VM; needs a quorum
+ * @param isInRaftLog tests whether the Raft log has any event for the VM; needs a quorum
  */
 record VmNameRegistry(
-        Predicate<VmName> isKnownLocally, Function<VmName, CompletionStage<Boolean>> isInJournal) {
+        Predicate<VmName> isKnownLocally, Function<VmName, CompletionStage<Boolean>> isInRaftLog) {
     static VmNameRegistry of(ClusterModel model, RaftJournal journal) {
         return new VmNameRegistry(
                 vm -> !model.vm(vm).equals(VmEventHandler.INITIAL_STATE),
@@ -32,9 +32,9 @@ record VmNameRegistry(
      * created through another node, so the Raft log is consulted. That step fails if there is no
      * quorum.
      */
-    CompletionStage<Boolean> contains(VmName vm) {
+    CompletionStage<Boolean> hasEverExisted(VmName vm) {
         return isKnownLocally.test(vm)
                 ? CompletableFuture.completedFuture(true)
-                : isInJournal.apply(vm);
+                : isInRaftLog.apply(vm);
     }
 }

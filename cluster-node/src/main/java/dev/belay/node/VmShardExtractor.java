@@ -5,9 +5,9 @@ import dev.belay.cluster.CoordinatorAllocationStrategy.EntityInfo;
 import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.vm.VmEntity;
 import java.util.List;
@@ -92,7 +92,7 @@ final class VmShardExtractor
     }
 
     private static EntityInfo singleVmInfo(VmState state) {
-        boolean isSettled =
+        boolean isIdle =
                 state instanceof VmState.Absent
                         || state instanceof VmState.Stopped
                         || (state instanceof VmState.Running running
@@ -101,10 +101,10 @@ final class VmShardExtractor
                                 && pair.vm().failover().isEmpty());
         return new EntityInfo(
                 Stream.concat(
-                                RunRights.current(state).stream(),
-                                RunRights.secondary(state).stream())
-                        .map(RunRight::server)
+                                ReplicaIds.current(state).stream(),
+                                ReplicaIds.secondary(state).stream())
+                        .map(ReplicaId::server)
                         .toList(),
-                isSettled);
+                isIdle);
     }
 }

@@ -13,11 +13,11 @@ import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
 import dev.belay.decision.vm.placement.FailoverCandidates;
 import dev.belay.decision.vm.placement.UnreachablePairs;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.entity.ClusterEntity;
 import dev.belay.feature.drill.DrillRunner;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.replica.PairHeartbeats;
@@ -63,9 +63,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
     private final Duration localLeaseExpiryWait;
-    private final Duration coolDown;
+    private final Duration quarantineCoolDown;
     private final FenceAgent fenceAgent;
-    private final Optional<Duration> fenceAfterSilence;
+    private final Optional<Duration> silenceBeforeFencing;
     private final ActorRef<ServerFailureDetector.Message> failureDetector;
     private final IntSupplier clusterVersion;
     private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
@@ -80,18 +80,18 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
             NodeDirectory nodeDirectory,
             ClusterModel model,
             Duration localLeaseExpiryWait,
-            Duration coolDown,
+            Duration quarantineCoolDown,
             FenceAgent fenceAgent,
-            Optional<Duration> fenceAfterSilence,
+            Optional<Duration> silenceBeforeFencing,
             ActorRef<ServerFailureDetector.Message> failureDetector,
             IntSupplier clusterVersion) {
         this.system = system;
         this.nodeDirectory = nodeDirectory;
         this.model = model;
         this.localLeaseExpiryWait = localLeaseExpiryWait;
-        this.coolDown = coolDown;
+        this.quarantineCoolDown = quarantineCoolDown;
         this.fenceAgent = fenceAgent;
-        this.fenceAfterSilence = fenceAfterSilence;
+        this.silenceBeforeFencing = silenceBeforeFencing;
         this.failureDetector = failureDetector;
         this.clusterVersion = clusterVersion;
     }
@@ -112,8 +112,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public void setCoordinator(VmName vm, boolean isLocal) {
-        if (isLocal) {
+    public void setCoordinatedLocally(VmName vm, boolean isOnThisNode) {
+        if (isOnThisNode) {
             coordinatedVms.add(vm);
         } else {
             coordinatedVms.remove(vm);
@@ -138,7 +138,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
 
     @Override
     public CompletionStage<LeaseTerms> proposeLeaseTerms(
-            LeaseTerms proposedTerms, boolean requestsChange) {
+            LeaseTerms proposedTerms, boolean replaceExisting) {
         if (model.cluster().leaseTerms().filter(proposedTerms::equals).isPresent()) {
             return CompletableFuture.completedFuture(proposedTerms);
         }
@@ -147,14 +147,14 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                 .<ClusterEntity.LeaseTermsAgreed>ask(
                         replyTo ->
                                 new ClusterEntity.ProposeLeaseTerms(
-                                        proposedTerms, requestsChange, replyTo),
+                                        proposedTerms, replaceExisting, replyTo),
                         ASK_TIMEOUT)
                 .thenApply(ClusterEntity.LeaseTermsAgreed::terms);
     }
 
     @Override
     public void refuseAdmission(ServerName server, String reason) {
-        tellServer(server, new ServerNode.AdmissionRefused(reason));
+        tellServerActor(server, new ServerNode.AdmissionRefused(reason));
     }
 
     /**
@@ -163,7 +163,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
      * because their settings are not recorded.
      */
     @Override
-    public Duration longestLeaseWait() {
+    public Duration longestLeaseExpiryWait() {
         var serverTerms =
                 model.servers().values().stream()
                         .flatMap(state ->
@@ -178,12 +178,12 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public Duration coolDown() {
-        return coolDown;
+    public Duration quarantineCoolDown() {
+        return quarantineCoolDown;
     }
 
     @Override
-    public boolean isArmed() {
+    public boolean isFailoverEnabled() {
         return model.cluster().disarmPeriod().isEmpty();
     }
 
@@ -209,8 +209,8 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     @Override
-    public Optional<Duration> fenceAfterSilence() {
-        return fenceAfterSilence;
+    public Optional<Duration> silenceBeforeFencing() {
+        return silenceBeforeFencing;
     }
 
     @Override
@@ -230,11 +230,11 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                     tellServerEntity(
                             server, new ServerInput.QueryIncarnationStatus(vm, incarnation));
             case VmAction.ReplicaCommand command ->
-                    tellServer(
-                            command.runRight().server(), new ServerNode.ForwardToReplica(command));
+                    tellServerActor(
+                            command.replicaId().server(), new ServerNode.ForwardToReplica(command));
             case VmAction.ScheduleBackOffEnd _,
-                    VmAction.ScheduleVouchExpiry _,
-                    VmAction.ScheduleStabilized _,
+                    VmAction.ScheduleDeadlineExtensionExpiry _,
+                    VmAction.ScheduleFailureCountReset _,
                     VmAction.SchedulePriorityTimeout _,
                     VmAction.ScheduleSyncTimeout _,
                     VmAction.ScheduleHandOver _ ->
@@ -247,9 +247,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     public void dispatch(ServerAction action) {
         switch (action) {
             case ServerAction.NotifyAdmitted(var admittedServer) ->
-                    tellServer(admittedServer.name(), new ServerNode.Admitted(admittedServer));
+                    tellServerActor(admittedServer.name(), new ServerNode.Admitted(admittedServer));
             case ServerAction.RequestCleanup(var server, var upTo, var fenced) ->
-                    tellServer(server, new ServerNode.CleanUp(upTo, fenced));
+                    tellServerActor(server, new ServerNode.CleanUp(upTo, fenced));
             case ServerAction.NotifyVm(var vm, var input) ->
                     ClusterSharding.get(system)
                             .entityRefFor(VmEntity.KEY, vm.value())
@@ -271,14 +271,14 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /** Sends a message that may be lost. Senders repeat each command until it is acknowledged. */
-    void tellServer(ServerName server, ServerNode.Message message) {
+    void tellServerActor(ServerName server, ServerNode.Message message) {
         nodeDirectory.node(server).ifPresent(node -> serverActor(node).tell(message));
     }
 
     /** Sends a message that may be lost. This is acceptable because heartbeats are periodic. */
-    void tellPairHeartbeats(ServerName server, PairHeartbeats.RemoteMessage message) {
+    void tellHeartbeatActor(ServerName server, PairHeartbeats.RemoteMessage message) {
         if (clusterVersion.getAsInt() == ClusterVersion.FIRST) {
-            tellServer(server, LegacyPairMessages.of(message));
+            tellServerActor(server, LegacyPairMessages.of(message));
             return;
         }
         nodeDirectory
@@ -291,7 +291,7 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /** Sends a message that may be lost. Senders repeat the message as long as it is relevant. */
-    void tellUplinkFailover(ServerName server, UplinkFailoverActor.Message message) {
+    void tellUplinkFailoverActor(ServerName server, UplinkFailoverActor.Message message) {
         nodeDirectory
                 .node(server)
                 .ifPresent(node ->
@@ -305,22 +305,22 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
      * fails. Servers with the most copies of this server's VMs come first, because the VMs would
      * migrate there.
      */
-    List<ServerName> uplinkHelpers() {
-        var copyCountByServer =
+    List<ServerName> uplinkRelayCandidates() {
+        var secondaryCounts =
                 model.activeVms().values().stream()
                         .filter(vm ->
-                                RunRights.current(vm)
-                                        .filter(runRight -> runRight.server().equals(self()))
+                                ReplicaIds.current(vm)
+                                        .filter(replicaId -> replicaId.server().equals(self()))
                                         .isPresent())
-                        .flatMap(vm -> RunRights.secondary(vm).stream())
-                        .collect(groupingBy(RunRight::server, Collectors.counting()));
+                        .flatMap(vm -> ReplicaIds.secondary(vm).stream())
+                        .collect(groupingBy(ReplicaId::server, Collectors.counting()));
         return model.view().servers().stream()
                 .filter(ClusterView.ServerView::acceptsWork)
                 .map(ClusterView.ServerView::name)
                 .filter(server -> !server.equals(self()))
                 .sorted(
                         Comparator.comparingLong(
-                                (ServerName server) -> -copyCountByServer.getOrDefault(server, 0L)))
+                                (ServerName server) -> -secondaryCounts.getOrDefault(server, 0L)))
                 .toList();
     }
 
@@ -350,9 +350,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     DrillRunner.DrillActorGateway drillActorGateway() {
         return new DrillRunner.DrillActorGateway() {
             @Override
-            public CompletionStage<DrillActor.Consent> ask(
+            public CompletionStage<DrillActor.DrillReply> ask(
                     ServerName server,
-                    Function<ActorRef<DrillActor.Consent>, DrillActor.Message> request) {
+                    Function<ActorRef<DrillActor.DrillReply>, DrillActor.Message> request) {
                 return AskPattern.ask(
                         drillActor(server), request::apply, ASK_TIMEOUT, system.scheduler());
             }
@@ -369,10 +369,10 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         };
     }
 
-    private <M> ActorRef<M> resolveActor(NodeDirectory.Node node, String name) {
+    private <M> ActorRef<M> resolveActor(NodeDirectory.Node node, String path) {
         return ActorRefResolver.get(system)
                 .resolveActorRef(
                         "pekko://%s@%s:%d/user/%s"
-                                .formatted(system.name(), node.address(), node.port(), name));
+                                .formatted(system.name(), node.address(), node.port(), path));
     }
 }

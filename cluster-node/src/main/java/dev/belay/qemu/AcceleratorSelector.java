@@ -28,8 +28,8 @@ final class AcceleratorSelector {
     }
 
     /** Returns the settings with the accelerator to use. Blocks while KVM is being tested. */
-    QemuSettings settings(QemuBuild build) {
-        return canEmulate() && kvmFailure(build).isPresent() ? settings.withAccel("tcg") : settings;
+    QemuSettings effectiveSettings(QemuBuild build) {
+        return isEmulationAllowed() && kvmFailure(build).isPresent() ? settings.withAccel("tcg") : settings;
     }
 
     /**
@@ -42,7 +42,7 @@ final class AcceleratorSelector {
                 : Optional.empty();
     }
 
-    private boolean canEmulate() {
+    private boolean isEmulationAllowed() {
         return settings.accel().contains("tcg");
     }
 
@@ -66,8 +66,8 @@ final class AcceleratorSelector {
             if (Files.exists(successMarker)) {
                 return Optional.empty();
             }
-            var failure = check.get().findFailure();
-            if (failure.isPresent() && !KvmCheck.isConclusive(failure.get())) {
+            var failure = check.get().bootAndFindFailure();
+            if (failure.isPresent() && !KvmCheck.provesKvmIsBroken(failure.get())) {
                 log.error(
                         "{}. The server may be overloaded, so VMs use KVM anyway. See belay doctor",
                         failure.get());
@@ -77,7 +77,7 @@ final class AcceleratorSelector {
                 log.error(
                         "{}. {}. See belay doctor",
                         failure.get(),
-                        canEmulate()
+                        isEmulationAllowed()
                                 ? "VMs run under emulation, which is many times slower"
                                 : "VMs will probably hang");
                 return failure;

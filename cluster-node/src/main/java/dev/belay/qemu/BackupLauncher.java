@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.backup.BackupParameters;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.os.Threads;
 import dev.belay.qemu.backup.Backup;
@@ -10,7 +10,7 @@ import dev.belay.qemu.backup.BackupSource;
 import dev.belay.qemu.backup.OfflineSource;
 import dev.belay.qemu.backup.SnapshotSource;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -57,12 +57,12 @@ final class BackupLauncher {
      * Starts the backup on a platform thread. With virtual threads, a few unresponsive backup
      * targets could block every carrier thread.
      */
-    CompletionStage<GuestChannel> start(BackupJob job) {
-        var result = new CompletableFuture<GuestChannel>();
+    CompletionStage<DataChannel> start(BackupJob job) {
+        var result = new CompletableFuture<DataChannel>();
         Threads.daemon("back up " + job.disks().vm())
                 .start(() -> {
                     try {
-                        result.complete(startBlocking(resolveSnapshotDirectory(job)));
+                        result.complete(startBlocking(withResolvedDirectory(job)));
                     } catch (RuntimeException e) {
                         result.completeExceptionally(e);
                     }
@@ -70,7 +70,7 @@ final class BackupLauncher {
         return result;
     }
 
-    private BackupJob resolveSnapshotDirectory(BackupJob job) {
+    private BackupJob withResolvedDirectory(BackupJob job) {
         var parameters = job.parameters();
         if (!parameters.directory().startsWith(BackupParameters.DEFAULT_SNAPSHOT_DIRECTORY + "/")) {
             return job;
@@ -86,13 +86,13 @@ final class BackupLauncher {
                 new BackupParameters(
                         directory.toString(),
                         parameters.specification(),
-                        parameters.keep(),
+                        parameters.keepCount(),
                         parameters.protectedDirectories()),
                 job.disks(),
-                job.history());
+                job.context());
     }
 
-    private GuestChannel startBlocking(BackupJob job) {
+    private DataChannel startBlocking(BackupJob job) {
         var vm = job.disks().vm();
         if (context.vmsInBackupOrResize().size() >= MAX_CONCURRENT_BACKUPS) {
             throw new HypervisorException(
@@ -113,25 +113,25 @@ final class BackupLauncher {
                         job,
                         () ->
                                 switch (job.disks()) {
-                                    case BackupJob.InUse(var runRight) ->
-                                            snapshotSource(runRight, releaseDisks);
+                                    case BackupJob.DisksInUse(var replicaId) ->
+                                            sourceForRunningVm(replicaId, releaseDisks);
                                     case BackupJob.Offline disks ->
-                                            offlineSource(disks, releaseDisks);
+                                            sourceForStoppedVm(disks, releaseDisks);
                                 },
                         context.bulkQueue(),
-                        context.backups().guard(),
+                        context.backups().removalGuard(),
                         releaseDisks);
         recentBackups.keySet().removeIf(recentBackup -> !recentBackup.isActive());
         recentBackups.put(backup, vm);
         return backup.progressLines();
     }
 
-    private BackupSource snapshotSource(RunRight runRight, Runnable releaseDisks) {
+    private BackupSource sourceForRunningVm(ReplicaId replicaId, Runnable releaseDisks) {
         var replica =
                 context.replicas()
-                        .find(runRight)
+                        .find(replicaId)
                         .filter(Replica::isRunning)
-                        .orElseThrow(() -> startingOrStoppingError(runRight.vm()));
+                        .orElseThrow(() -> startingOrStoppingError(replicaId.vm()));
         BackupParameters.unsupportedReason(replica.spec())
                 .ifPresent(reason -> {
                     throw new HypervisorException(reason, false);
@@ -139,11 +139,11 @@ final class BackupLauncher {
         return new SnapshotSource(
                 context.settings(),
                 replica,
-                action -> snapshotOnWorkQueue(runRight, action),
+                action -> snapshotOnWorkQueue(replicaId, action),
                 releaseDisks);
     }
 
-    private BackupSource offlineSource(BackupJob.Offline disks, Runnable releaseDisks)
+    private BackupSource sourceForStoppedVm(BackupJob.Offline disks, Runnable releaseDisks)
             throws IOException {
         var source = new AtomicReference<BackupSource>();
         var _ =
@@ -154,13 +154,13 @@ final class BackupLauncher {
                                 () -> {
                                     if (context.replicas().all().stream()
                                             .noneMatch(replica ->
-                                                    replica.runRight().vm().equals(disks.vm())
+                                                    replica.replicaId().vm().equals(disks.vm())
                                                             && replica
                                                                     .isRunningOrExitUnreported())) {
                                         source.set(
                                                 new OfflineSource(
                                                         context.diskCopies()
-                                                                .offlineFiles(
+                                                                .prepareOfflineFiles(
                                                                         disks.spec(),
                                                                         disks.diskHistory()),
                                                         disks.spec().priority(),
@@ -182,29 +182,29 @@ final class BackupLauncher {
      * writing back its latest data at any time. A snapshot could then mix old and new data, so it
      * is rejected.
      */
-    private void snapshotOnWorkQueue(RunRight runRight, Runnable takeSnapshot) throws IOException {
+    private void snapshotOnWorkQueue(ReplicaId replicaId, Runnable takeSnapshot) throws IOException {
         boolean executed =
                 context.workQueue()
                         .tryRunExclusively(
                                 WORK_QUEUE_TIMEOUT,
-                                runRight.vm(),
+                                replicaId.vm(),
                                 () -> {
-                                    requireNoTakeover(runRight);
+                                    requireHealthyPeer(replicaId);
                                     takeSnapshot.run();
-                                    requireNoTakeover(runRight);
+                                    requireHealthyPeer(replicaId);
                                 });
         if (!executed) {
             throw new HypervisorException(
-                    "'%s' is syncing or migrating; try again in a moment".formatted(runRight.vm()),
+                    "'%s' is syncing or migrating; try again in a moment".formatted(replicaId.vm()),
                     true);
         }
     }
 
-    private void requireNoTakeover(RunRight runRight) {
-        if (pairs.find(runRight).filter(member -> !member.peerLoss().isTrusted()).isPresent()) {
+    private void requireHealthyPeer(ReplicaId replicaId) {
+        if (pairs.find(replicaId).filter(member -> !member.peerLossHandler().isPeerHealthy()).isPresent()) {
             throw new HypervisorException(
                     "'%s' has just lost its peer server; try again in a moment"
-                            .formatted(runRight.vm()),
+                            .formatted(replicaId.vm()),
                     true);
         }
     }

@@ -24,7 +24,7 @@ public final class Confinement {
      */
     public static final int MIN_CLUSTER_VERSION = 3;
 
-    private static final Pattern OVERLOAD_ERROR =
+    private static final Pattern TRANSIENT_ERROR =
             Pattern.compile(
                     "(?m)^belay-leash: .*(temporarily unavailable|allocate memory|open files)");
 
@@ -73,7 +73,7 @@ public final class Confinement {
                                     "--",
                                     program.toString(),
                                     "--version"));
-            if (result.status() < 0 || OVERLOAD_ERROR.matcher(result.output()).find()) {
+            if (result.status() < 0 || TRANSIENT_ERROR.matcher(result.output()).find()) {
                 // The failure is transient, so throw instead of falling back to running the VM as
                 // root.
                 throw new HypervisorException(

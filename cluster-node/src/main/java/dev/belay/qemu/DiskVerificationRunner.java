@@ -4,13 +4,13 @@ import dev.belay.decision.status.Concern;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.pair.ChecksumProvider;
 import dev.belay.qemu.pair.DiskVerification;
 import dev.belay.qemu.pair.PairMember;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -29,7 +29,7 @@ final class DiskVerificationRunner {
     /** How long a repair waits for a resync to start before it gives up. */
     private static final Duration RESYNC_START_TIMEOUT = Duration.ofMinutes(2);
 
-    private static final Duration LOSS_DETECTION_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration PEER_LOSS_DETECTION_TIMEOUT = Duration.ofSeconds(2);
 
     private final HypervisorContext context;
     private final PairRegistry pairs;
@@ -43,44 +43,44 @@ final class DiskVerificationRunner {
      * Starts the verification. The primary runs the comparison, while the secondary only provides
      * checksums. Must be called on the VM's work queue.
      */
-    GuestChannel start(RunRight runRight, boolean repair) throws IOException {
+    DataChannel start(ReplicaId replicaId, boolean repair) throws IOException {
         var member =
-                pairs.find(runRight)
+                pairs.find(replicaId)
                         .filter(candidate ->
                                 candidate.state().isSecondary()
-                                        ? candidate.peerLoss().isTrusted()
+                                        ? candidate.peerLossHandler().isPeerHealthy()
                                         : candidate.writesToBothCopies())
                         .orElseThrow(() ->
                                 new HypervisorException(
                                         "VM '%s' has just lost its second disk copy"
-                                                .formatted(runRight.vm()),
+                                                .formatted(replicaId.vm()),
                                         false));
         var job = new ProgressJob(() -> {});
         if (member.state().isSecondary()) {
             ChecksumProvider.offerForVerification(context.settings(), member);
             job.close();
-        } else if (context.vmsInVerification().add(runRight.vm())) {
-            job.start("verify-" + runRight.vm(), _ -> run(member, repair, job));
+        } else if (context.vmsInVerification().add(replicaId.vm())) {
+            job.start("verify-" + replicaId.vm(), _ -> run(member, repair, job));
         } else {
             throw new HypervisorException(
-                    "VM '%s' is already being verified".formatted(runRight.vm()), false);
+                    "VM '%s' is already being verified".formatted(replicaId.vm()), false);
         }
         return new ProgressChannel(job);
     }
 
     /** Returns a problem report for each local VM whose two disk copies are known to differ. */
-    List<Concern> concerns() {
+    List<Concern> diskMismatchConcerns() {
         return context.replicas().all().stream()
-                .flatMap(replica -> pairs.find(replica.runRight()).stream())
+                .flatMap(replica -> pairs.find(replica.replicaId()).stream())
                 .filter(DiskVerification::hasDifferences)
                 .map(member ->
-                        differenceConcern(member.replica().runRight(), member.state().peer()))
+                        diskMismatchConcern(member.replica().replicaId(), member.state().peer()))
                 .toList();
     }
 
-    private static Concern differenceConcern(RunRight primary, RunRight peer) {
+    private static Concern diskMismatchConcern(ReplicaId primary, ReplicaId peer) {
         return Concern.notice(
-                Concern.copiesDifferId(primary.vm()),
+                Concern.diskMismatchId(primary.vm()),
                 Concern.Kind.COMPONENT,
                 "The disk copies of %s differ".formatted(primary.vm()),
                 "After a failover to %s, the guest would find different data."
@@ -90,7 +90,7 @@ final class DiskVerificationRunner {
     }
 
     private void run(PairMember member, boolean repair, ProgressJob job) {
-        var vm = member.replica().runRight().vm();
+        var vm = member.replica().replicaId().vm();
         ProgressLine result;
         try {
             result = ProgressLine.succeeded(verify(member, repair, job));
@@ -111,7 +111,7 @@ final class DiskVerificationRunner {
         boolean replicationWasInterrupted =
                 !job.isCanceled()
                         && Await.until(
-                                LOSS_DETECTION_TIMEOUT,
+                                PEER_LOSS_DETECTION_TIMEOUT,
                                 () ->
                                         !member.replica().isRunning()
                                                 || !member.writesToBothCopies());
@@ -122,28 +122,28 @@ final class DiskVerificationRunner {
 
     private Map<String, Object> verify(PairMember member, boolean repair, ProgressJob job)
             throws IOException {
-        var runRight = member.replica().runRight();
+        var replicaId = member.replica().replicaId();
         var verification = new DiskVerification(context.settings(), member, job::isCanceled);
         var differingBytesByDisk = verification.compare(context.bulkQueue(), job.reporter());
-        boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(count -> count > 0);
+        boolean copiesDiffer = differingBytesByDisk.values().stream().anyMatch(bytes -> bytes > 0);
         if (copiesDiffer) {
             log.warn(
                     "The disk copies of {} differ. Bytes per disk: {}",
-                    runRight.vm(),
+                    replicaId.vm(),
                     differingBytesByDisk);
         }
         if (copiesDiffer && repair) {
-            context.workQueue().runStepExclusively(runRight.vm(), verification::markPeerOutdated);
+            context.workQueue().runVoidExclusively(replicaId.vm(), verification::markPeerOutdated);
             job.send(
                     ProgressLine.ofWarning(
                             "the copies differ; the VM is unprotected until the resync completes"));
             job.reporter().reportPercent(95);
         } else if (copiesDiffer) {
-            context.workQueue().runStepExclusively(runRight.vm(), verification::recordDifferences);
+            context.workQueue().runVoidExclusively(replicaId.vm(), verification::recordDifferences);
         }
         return Map.of(
                 "server",
-                runRight.server().value(),
+                replicaId.server().value(),
                 "peer",
                 member.state().peer().server().value(),
                 "differingBytes",
@@ -153,19 +153,19 @@ final class DiskVerificationRunner {
     }
 
     private boolean awaitResync(PairMember previousMember, ProgressJob job) {
-        var idleSince = TimeMark.now();
+        var waitingSince = TimeMark.now();
         while (!job.isCanceled()
                 && previousMember.replica().isRunning()
                 && Await.sleepMillis(100)) {
             var newMember =
-                    pairs.find(previousMember.replica().runRight())
+                    pairs.find(previousMember.replica().replicaId())
                             .filter(member -> member != previousMember);
             if (newMember.filter(PairMember::writesToBothCopies).isPresent()) {
                 return true;
             }
             if (newMember.isPresent()) {
-                idleSince = TimeMark.now();
-            } else if (idleSince.isOlderThan(RESYNC_START_TIMEOUT)) {
+                waitingSince = TimeMark.now();
+            } else if (waitingSince.isOlderThan(RESYNC_START_TIMEOUT)) {
                 break;
             }
         }

@@ -26,10 +26,10 @@ final class FileAccessProblem {
     /**
      * Returns the problem, or empty if the file is readable.
      *
-     * @param description the opening words of the message, such as "The file"
+     * @param fileLabel the opening words of the message, such as "The file"
      */
-    static Optional<String> of(String description, Path file) {
-        var subject = description + " " + Tool.shellQuote(file.toString());
+    static Optional<String> of(String fileLabel, Path file) {
+        var subject = fileLabel + " " + Tool.shellQuote(file.toString());
         if (PER_PROCESS_PATHS.stream().anyMatch(file.normalize()::startsWith)) {
             return Optional.of(
                     subject

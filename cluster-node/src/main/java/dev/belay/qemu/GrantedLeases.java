@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.BootClock;
 import dev.belay.replica.HypervisorException;
 import java.time.Duration;
@@ -40,8 +40,8 @@ final class GrantedLeases {
      * @param deadline in nanoseconds on CLOCK_BOOTTIME
      * @return false if the incarnation has ended
      */
-    boolean grant(Incarnation incarnation, long deadline) {
-        if (hasEnded(incarnation)) {
+    boolean recordGrant(Incarnation incarnation, long deadline) {
+        if (hasIncarnationEnded(incarnation)) {
             return false;
         }
         deadlines.merge(incarnation, deadline, Math::max);
@@ -57,14 +57,14 @@ final class GrantedLeases {
      * Returns the lease deadline of the run right's incarnation. Throws if the lease has expired or
      * is about to expire.
      */
-    long requireValid(RunRight runRight) {
+    long requireValidDeadline(ReplicaId replicaId) {
         var deadline =
-                hasEnded(runRight.incarnation()) ? null : deadlines.get(runRight.incarnation());
+                hasIncarnationEnded(replicaId.incarnation()) ? null : deadlines.get(replicaId.incarnation());
         if (deadline == null || deadline - BootClock.nanos() < 2 * watchdogKillBudget.toNanos()) {
             throw new HypervisorException(
-                    runRight
+                    replicaId
                             + " cannot start: this server has no valid lease for "
-                            + runRight.incarnation()
+                            + replicaId.incarnation()
                             + ". The server must be able to reach a quorum of voting nodes.",
                     true);
         }
@@ -76,7 +76,7 @@ final class GrantedLeases {
         deadlines.replaceAll((_, _) -> NO_DEADLINE);
     }
 
-    boolean hasEnded(Incarnation incarnation) {
+    boolean hasIncarnationEnded(Incarnation incarnation) {
         return endedIncarnations.contains(incarnation);
     }
 

@@ -40,7 +40,7 @@ record HypervisorContext(
     static HypervisorContext of(
             QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
         var tapNames = TapNames.of(settings);
-        var packetFilter = new PacketFilter(tapNames.table(), settings.killBudget());
+        var packetFilter = new PacketFilter(tapNames.filterTableName(), settings.killBudget());
         var diskCopies = new DiskCopyFiles(settings);
         var configuredInstallation = new QemuInstallation(settings);
         var replicas = new ReplicaRegistry();
@@ -61,7 +61,7 @@ record HypervisorContext(
                 ConcurrentHashMap.newKeySet(),
                 ConcurrentHashMap.newKeySet(),
                 new LocalBackupStore(
-                        StartupCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
+                        QueuedCopyTracker.admissionControl(bulkQueue, 0, "backup verifications")),
                 new LocalImageStore(settings, bulkQueue),
                 new Confinement(settings, clusterVersion),
                 clusterVersion);

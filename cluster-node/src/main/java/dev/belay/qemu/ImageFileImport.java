@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.spec.Firmware;
 import dev.belay.os.TimeMark;
@@ -47,22 +47,22 @@ final class ImageFileImport {
     private final LocalImageStore images;
     private final String name;
     private final Path file;
-    private final Registrar admission;
+    private final Registrar registrar;
     private final ProgressJob job;
-    private boolean hasStarted;
+    private boolean isStartReported;
 
     ImageFileImport(
             QemuSettings settings,
             LocalImageStore images,
             String name,
             Path file,
-            Registrar admission,
+            Registrar registrar,
             ProgressJob job) {
         this.settings = settings;
         this.images = images;
         this.name = name;
         this.file = file;
-        this.admission = admission;
+        this.registrar = registrar;
         this.job = job;
     }
 
@@ -94,11 +94,11 @@ final class ImageFileImport {
                             _ -> {
                                 throwIfCanceled();
                                 if (startTime.isOlderThan(MAX_RESPONSE_DELAY)) {
-                                    notifyStarted(onStarted);
+                                    reportStartOnce(onStarted);
                                 }
                             });
             images.requireFreeSpace(neededBytes);
-            notifyStarted(onStarted);
+            reportStartOnce(onStarted);
             if (!job.awaitReader(clientTimeout)) {
                 throw new HypervisorException("Timed out waiting for the client.", false);
             }
@@ -106,7 +106,7 @@ final class ImageFileImport {
             commitAndRegister(
                     partialFile, source, waitInQueueAndWrite(source, neededBytes, partialFile));
         } catch (IOException | RuntimeException e) {
-            if (!hasStarted) {
+            if (!isStartReported) {
                 throw e;
             }
             log.warn("Could not create image '{}' from {}", name, file, e);
@@ -116,9 +116,9 @@ final class ImageFileImport {
         }
     }
 
-    private void notifyStarted(Consumer<ProgressJob> onStarted) {
-        if (!hasStarted) {
-            hasStarted = true;
+    private void reportStartOnce(Consumer<ProgressJob> onStarted) {
+        if (!isStartReported) {
+            isStartReported = true;
             onStarted.accept(job);
         }
     }
@@ -127,7 +127,7 @@ final class ImageFileImport {
             throws IOException {
         try (var _ =
                 images.bulkQueue()
-                        .enterIfLarge(
+                        .acquireIfLarge(
                                 neededBytes,
                                 BulkQueue.Urgency.BACKGROUND,
                                 0,
@@ -136,7 +136,7 @@ final class ImageFileImport {
                                     throwIfCanceled();
                                     job.reporter().reportWaiting(runningJobs);
                                 })) {
-            return write(source, neededBytes, partialFile);
+            return writeImage(source, neededBytes, partialFile);
         }
     }
 
@@ -145,18 +145,18 @@ final class ImageFileImport {
      */
     private void reportProgress(int fromPercent, int toPercent, long doneBytes, long totalBytes) {
         throwIfCanceled();
-        var count = new ByteCount(doneBytes, totalBytes);
+        var progress = new ByteProgress(doneBytes, totalBytes);
         if (fromPercent == 0) {
-            images.recheckFreeSpace(count); // Only the first phase writes.
+            images.recheckFreeSpace(progress); // Only the first phase writes.
         }
         job.reporter()
                 .reportBytes(
-                        fromPercent + count.percent() * (toPercent - fromPercent) / 100,
+                        fromPercent + progress.percent() * (toPercent - fromPercent) / 100,
                         doneBytes,
                         totalBytes);
     }
 
-    private WrittenImage write(Source source, long neededBytes, Path partialFile)
+    private WrittenImage writeImage(Source source, long neededBytes, Path partialFile)
             throws IOException {
         if (source.iso()) {
             return copyIso(source, partialFile);
@@ -166,8 +166,8 @@ final class ImageFileImport {
                 QemuImgCommand.convert(settings)
                         .withLowPriority()
                         .withDirectWrites(DiskFiles.supportsDirectIo(partialFile))
-                        .with("-f", source.format(), "-O", "qcow2")
-                        .with(file.toString(), partialFile.toString())
+                        .withArgs("-f", source.format(), "-O", "qcow2")
+                        .withArgs(file.toString(), partialFile.toString())
                         .toTool()
                         .run(status ->
                                 reportProgress(
@@ -181,7 +181,7 @@ final class ImageFileImport {
                             .formatted(Tool.shellQuote(file.toString()), result.errorMessage()),
                     false);
         }
-        return WrittenImage.of(
+        return WrittenImage.flushAndChecksum(
                 partialFile,
                 progress ->
                         reportProgress(CONVERSION_PERCENT, 100, progress.done(), progress.total()));
@@ -225,20 +225,20 @@ final class ImageFileImport {
         // cluster refuses the import.
         boolean isNew = !Files.exists(images.paths().file(image));
         images.commit(partialFile, image);
-        var refusal = admission.register(image);
+        var refusal = registrar.register(image);
         if (refusal.isPresent()) {
             if (isNew) {
                 images.delete(image);
             }
             throw new HypervisorException(refusal.get(), false);
         }
-        var mismatch =
+        var firmwareMismatch =
                 source.iso()
                         ? Optional.<String>empty()
                         : BootLayout.of(settings, images.paths().file(image).toString(), "qcow2")
-                                .mismatch(Firmware.BIOS);
+                                .mismatchReason(Firmware.BIOS);
         job.send(
                 ProgressLine.succeeded(Map.of("server", settings.serverName(), "name", name))
-                        .withWarning(mismatch.map(reason -> "This image " + reason)));
+                        .withWarning(firmwareMismatch.map(reason -> "This image " + reason)));
     }
 }

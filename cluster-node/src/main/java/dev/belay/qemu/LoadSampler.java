@@ -48,7 +48,7 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                                                 vmCounters(replica, blockStats, trafficByDevice)
                                                         .ifPresent(counters ->
                                                                 countersByVm.put(
-                                                                        replica.runRight().vm(),
+                                                                        replica.replicaId().vm(),
                                                                         counters)),
                                         Thread::startVirtualThread));
             }
@@ -57,14 +57,14 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
         CompletableFuture.allOf(queries.toArray(CompletableFuture[]::new))
                 .handle((_, _) -> true)
                 .join();
-        var directory = settings.disksDir().toFile();
+        var disksDir = settings.disksDir().toFile();
         return new LoadHistory.Reading(
                 Instant.now(),
                 System.nanoTime(),
                 serverCounters(trafficByDevice),
                 Map.copyOf(countersByVm),
-                directory.getUsableSpace(),
-                directory.getTotalSpace());
+                disksDir.getUsableSpace(),
+                disksDir.getTotalSpace());
     }
 
     private static LoadHistory.Counters serverCounters(Map<String, Traffic> trafficByDevice)
@@ -101,11 +101,11 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                                                 && !Taps.isBridge(name))
                                 .toList()
                         : physicalNics;
-        var traffic = sum(nics, trafficByDevice);
+        var traffic = totalTraffic(nics, trafficByDevice);
         return new LoadHistory.Counters(
                 0,
                 busyTicks / TICKS_PER_SECOND / cpuCount,
-                parseBytes(meminfo, "MemTotal:") - parseBytes(meminfo, "MemAvailable:"),
+                memoryBytes(meminfo, "MemTotal:") - memoryBytes(meminfo, "MemAvailable:"),
                 bytesRead,
                 bytesWritten,
                 traffic.received(),
@@ -120,15 +120,15 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
         try {
             var stat = Files.readString(procDirectory.resolve("stat"));
             var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ", -1);
-            long ticks = Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
+            long userAndSystemTicks = Long.parseLong(fields[11]) + Long.parseLong(fields[12]);
             // The directions are swapped below, because a tap receives the traffic that the guest
             // sends.
-            var tapTraffic = sum(replica.taps(), trafficByDevice);
+            var tapTraffic = totalTraffic(replica.taps(), trafficByDevice);
             return Optional.of(
                     new LoadHistory.Counters(
-                            replica.runRight().epoch().value(),
-                            ticks / TICKS_PER_SECOND / manifest.spec().cpus(),
-                            parseBytes(
+                            replica.replicaId().epoch().value(),
+                            userAndSystemTicks / TICKS_PER_SECOND / manifest.spec().cpus(),
+                            memoryBytes(
                                     Files.readAllLines(procDirectory.resolve("status")), "VmRSS:"),
                             blockStats
                                     .valueStream()
@@ -159,7 +159,7 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
         return trafficByDevice;
     }
 
-    private static Traffic sum(List<String> names, Map<String, Traffic> trafficByDevice) {
+    private static Traffic totalTraffic(List<String> names, Map<String, Traffic> trafficByDevice) {
         return names.stream()
                 .map(name -> trafficByDevice.getOrDefault(name, new Traffic(0, 0)))
                 .reduce(
@@ -167,7 +167,7 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                         (a, b) -> new Traffic(a.received() + b.received(), a.sent() + b.sent()));
     }
 
-    private static long parseBytes(List<String> lines, String key) {
+    private static long memoryBytes(List<String> lines, String key) {
         return KIB
                 * lines.stream()
                         .filter(line -> line.startsWith(key))

@@ -2,14 +2,14 @@ package dev.belay.qemu;
 
 import dev.belay.job.ImageJobs;
 import dev.belay.job.ProgressJob;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.model.ClusterImage;
 import dev.belay.os.DurableFile;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.disk.ImagePaths;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -121,7 +121,7 @@ final class LocalImageStore implements ImageJobs {
 
     /** Runs the import on a dedicated thread, because the file may be on storage that hangs. */
     @Override
-    public CompletionStage<ProgressJob> add(String name, String file, Registrar admission) {
+    public CompletionStage<ProgressJob> startImport(String name, String file, Registrar registrar) {
         if (!importPermits.tryAcquire()) {
             return CompletableFuture.failedFuture(
                     new HypervisorException(
@@ -133,7 +133,7 @@ final class LocalImageStore implements ImageJobs {
         ProgressJob.Task task =
                 job -> {
                     try {
-                        new ImageFileImport(settings, this, name, Path.of(file), admission, job)
+                        new ImageFileImport(settings, this, name, Path.of(file), registrar, job)
                                 .run(startedJob::complete, CLIENT_TIMEOUT);
                     } catch (IOException e) {
                         log.warn("Could not import {} as an image", file, e);
@@ -154,7 +154,7 @@ final class LocalImageStore implements ImageJobs {
     // --- Transfer between servers ---
 
     @Override
-    public CompletionStage<GuestChannel> read(ClusterImage image) {
+    public CompletionStage<DataChannel> read(ClusterImage image) {
         return VmWorkQueue.runInBackground(
                 "send the image " + image.name(),
                 () -> {
@@ -184,7 +184,7 @@ final class LocalImageStore implements ImageJobs {
                             partialFile,
                             image.bytes(),
                             doneBytes -> {
-                                var progress = new ByteCount(doneBytes, image.bytes());
+                                var progress = new ByteProgress(doneBytes, image.bytes());
                                 recheckFreeSpace(progress);
                                 missingReasons.put(
                                         image.reference(),
@@ -223,8 +223,8 @@ final class LocalImageStore implements ImageJobs {
      * Checks the free space again during a write, because guests and other imports use the same
      * disk.
      */
-    void recheckFreeSpace(ByteCount written) {
-        requireFreeSpace(written.percent() < 100 ? written.total() / 100 : 0);
+    void recheckFreeSpace(ByteProgress progress) {
+        requireFreeSpace(progress.percent() < 100 ? progress.total() / 100 : 0);
     }
 
     void requireFreeSpace(long bytes) {
@@ -317,7 +317,7 @@ final class LocalImageStore implements ImageJobs {
 
     @Override
     public List<ClusterImage> reconcile(
-            List<ClusterImage> images, Supplier<Set<String>> referencedImages) throws IOException {
+            List<ClusterImage> images, Supplier<Set<String>> imagesUsedByVms) throws IOException {
         var missing = new ArrayList<ClusterImage>();
         var imagesByReference = new HashMap<String, ClusterImage>();
         for (var image : images) {
@@ -334,12 +334,12 @@ final class LocalImageStore implements ImageJobs {
         }
         missingReasons.keySet().retainAll(imagesByReference.keySet());
         if (Files.isDirectory(paths.root())) {
-            removeUnused(imagesByReference.keySet(), referencedImages);
+            removeUnused(imagesByReference.keySet(), imagesUsedByVms);
         }
         return missing;
     }
 
-    private void removeUnused(Set<String> registeredImages, Supplier<Set<String>> referencedImages)
+    private void removeUnused(Set<String> registeredImages, Supplier<Set<String>> imagesUsedByVms)
             throws IOException {
         for (var file : files()) {
             var name = file.getFileName().toString();
@@ -351,7 +351,7 @@ final class LocalImageStore implements ImageJobs {
                 unusedSince.remove(file);
             } else if (ClusterImage.isReference(name)
                     && hasRetentionExpired(file)
-                    && !referencedImages.get().contains(name)) {
+                    && !imagesUsedByVms.get().contains(name)) {
                 Files.deleteIfExists(file);
                 unusedSince.remove(file);
                 log.info("Image {} is no longer needed and was removed from this server", name);

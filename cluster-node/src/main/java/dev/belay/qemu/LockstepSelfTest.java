@@ -122,15 +122,15 @@ final class LockstepSelfTest {
 
     /** Starts the self-test in the background, unless it has already passed. */
     void start() {
-        var directory = settings.pairs().selfTestResultsDir();
-        if (hasPassed(directory)) {
+        var markerDirectory = settings.pairs().selfTestResultsDir();
+        if (hasPassed(markerDirectory)) {
             problem = Optional.empty();
             if (!LockstepTrial.hasLeftovers(settings)) {
                 return;
             }
         }
         // Waiting for a file lock would block a virtual thread's carrier.
-        Threads.daemon("lockstep-proof").start(() -> runUntilPassed(directory));
+        Threads.daemon("lockstep-proof").start(() -> runUntilPassed(markerDirectory));
     }
 
     boolean hasPassed() {
@@ -140,23 +140,23 @@ final class LockstepSelfTest {
     /**
      * Returns whether the marker exists. If no directory is configured, the test counts as passed.
      */
-    private boolean hasPassed(Optional<Path> directory) {
-        return directory.isEmpty() || Files.exists(markerFile(directory.get()));
+    private boolean hasPassed(Optional<Path> markerDirectory) {
+        return markerDirectory.isEmpty() || Files.exists(markerFile(markerDirectory.get()));
     }
 
-    private void runUntilPassed(Optional<Path> directory) {
+    private void runUntilPassed(Optional<Path> markerDirectory) {
         do {
             try {
-                if (directory.isEmpty()) {
+                if (markerDirectory.isEmpty()) {
                     cleanUpLeftovers();
                 } else {
-                    runExclusively(directory.get());
+                    runExclusively(markerDirectory.get());
                 }
                 problem = Optional.empty();
                 return;
             } catch (IOException | RuntimeException e) {
                 onFailure(
-                        hasPassed(directory),
+                        hasPassed(markerDirectory),
                         e instanceof HypervisorException hypervisorError
                                 ? String.valueOf(hypervisorError.getMessage())
                                 : e.toString());
@@ -165,8 +165,8 @@ final class LockstepSelfTest {
     }
 
     /** Records a failure. A test that has passed stays passed, even if its cleanup fails. */
-    private void onFailure(boolean hasPassed, String reason) {
-        if (hasPassed) {
+    private void onFailure(boolean onlyCleanupFailed, String reason) {
+        if (onlyCleanupFailed) {
             log.warn(
                     "Lockstep self-test cleanup failed; retrying in {} min: {}",
                     RETRY_INTERVAL.toMinutes(),
@@ -197,21 +197,21 @@ final class LockstepSelfTest {
         return QemuBuild.of(settings.qemuBinary()).equals(Optional.of(build));
     }
 
-    private void runExclusively(Path directory) throws IOException {
-        Files.createDirectories(directory);
+    private void runExclusively(Path markerDirectory) throws IOException {
+        Files.createDirectories(markerDirectory);
         awaitLock(IN_PROCESS_LOCK::tryLock, () -> "another node in this process");
         try (var channel =
                 FileChannel.open(
-                        directory.resolve("lock"),
+                        markerDirectory.resolve("lock"),
                         StandardOpenOption.CREATE,
                         StandardOpenOption.READ,
                         StandardOpenOption.WRITE)) {
             // Closing the channel releases the lock.
             awaitLock(
                     () -> tryLockFile(channel),
-                    () -> describeLockOwner(channel, directory.resolve("lock")));
+                    () -> describeLockOwner(channel, markerDirectory.resolve("lock")));
             problem = Optional.of(runningMessage());
-            if (Files.exists(markerFile(directory))) {
+            if (Files.exists(markerFile(markerDirectory))) {
                 problem = Optional.empty();
                 cleanUpLeftovers();
                 return;
@@ -226,7 +226,7 @@ final class LockstepSelfTest {
                 // Write the marker before the trial is closed, so that a cleanup failure cannot
                 // affect the result.
                 DurableFile.write(
-                        markerFile(directory), Instant.now() + "\n" + describeEnvironment());
+                        markerFile(markerDirectory), Instant.now() + "\n" + describeEnvironment());
             }
         } finally {
             IN_PROCESS_LOCK.unlock();
@@ -275,15 +275,15 @@ final class LockstepSelfTest {
      * Reads the owner's name through the existing channel, because closing a second channel would
      * release this process's lock.
      */
-    private static String describeLockOwner(FileChannel channel, Path lock) {
+    private static String describeLockOwner(FileChannel channel, Path lockFile) {
         var ownerName = ByteBuffer.allocate(200);
         try {
             channel.read(ownerName, 0);
         } catch (IOException e) {
-            log.debug("Cannot read {}", lock, e);
+            log.debug("Cannot read {}", lockFile, e);
         }
         var owner = UTF_8.decode(ownerName.flip()).toString();
-        return "%s, which holds %s".formatted(owner.isEmpty() ? "another node" : owner, lock);
+        return "%s, which holds %s".formatted(owner.isEmpty() ? "another node" : owner, lockFile);
     }
 
     /** Cleans up after an earlier test whose node process was killed. */
@@ -293,8 +293,8 @@ final class LockstepSelfTest {
         }
     }
 
-    private Path markerFile(Path directory) {
-        return directory.resolve("lockstep-" + qemuVersion + "-" + hash(describeEnvironment()));
+    private Path markerFile(Path markerDirectory) {
+        return markerDirectory.resolve("lockstep-" + qemuVersion + "-" + hash(describeEnvironment()));
     }
 
     /** Describes everything that the test result depends on. */

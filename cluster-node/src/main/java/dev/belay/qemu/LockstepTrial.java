@@ -4,7 +4,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -111,7 +111,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     public void run(Duration timeout) {
         var deadline = TimeMark.after(timeout);
         try {
-            removeAll();
+            cleanUp();
             runSteps(deadline);
         } catch (IOException | RuntimeException e) {
             throw new HypervisorException(
@@ -124,8 +124,8 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     }
 
     private void runSteps(TimeMark deadline) throws IOException {
-        var primary = new RunRight(VM, new Epoch(1), new ServerName("a"), INCARNATION);
-        var secondary = new RunRight(VM, new Epoch(2), new ServerName("b"), INCARNATION);
+        var primary = new ReplicaId(VM, new Epoch(1), new ServerName("a"), INCARNATION);
+        var secondary = new ReplicaId(VM, new Epoch(2), new ServerName("b"), INCARNATION);
         var bridge = TapNames.of(primarySettings).prefix() + "br";
         var spec = spec(bridge);
         var leaseDeadline = BootClock.nanos() + deadline.remaining().toNanos();
@@ -148,7 +148,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                         deadline);
         currentStep = "establishing lockstep";
         await(primaryHypervisor.pairs().sync(primary, secondary, address, (_, _) -> {}), deadline);
-        await(secondaryHypervisor.pairs().awaitLockstep(secondary, primary), deadline);
+        await(secondaryHypervisor.pairs().awaitSync(secondary, primary), deadline);
         currentStep = "waiting for checkpoints";
         var checkpointsCompleted =
                 Await.until(
@@ -199,7 +199,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     }
 
     /** Removes the trial's processes and files, including any left by an earlier node process. */
-    private void removeAll() throws IOException {
+    private void cleanUp() throws IOException {
         Await.result(primaryHypervisor.replicas().killAll());
         Await.result(secondaryHypervisor.replicas().killAll());
         for (var directory : directories) {
@@ -215,7 +215,7 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
     @Override
     public void close() throws IOException {
         try {
-            removeAll();
+            cleanUp();
         } finally {
             primaryHypervisor.close();
             secondaryHypervisor.close();

@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.Threads;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.disk.DiskCopyFiles;
@@ -39,7 +39,7 @@ final class PairRegistry {
 
     /**
      * Much shorter than a lease, because watchdog deadlines get no regular extensions while {@link
-     * #keepAlive} blocks.
+     * #keepAliveForRestart} blocks.
      */
     private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -47,7 +47,7 @@ final class PairRegistry {
     private final PacketFilter packetFilter;
     private final DiskCopyFiles diskCopies;
     private final Consumer<ReplicaEvent> listener;
-    private final Map<RunRight, PairMember> members = new ConcurrentHashMap<>();
+    private final Map<ReplicaId, PairMember> members = new ConcurrentHashMap<>();
 
     /**
      * Detects a stalled local disk. A replica may need that disk to store the guest's data or to
@@ -97,7 +97,7 @@ final class PairRegistry {
     /** Registers the replica as a pair member in the given state and starts monitoring it. */
     PairMember register(Replica replica, PairState state) {
         var member = new PairMember(settings, replica, diskCopies, packetFilter, listener, state);
-        members.put(replica.runRight(), member);
+        members.put(replica.replicaId(), member);
         member.start();
         stallDetector.start();
         mirroredStallDetector.start();
@@ -114,26 +114,26 @@ final class PairRegistry {
         mirroredStallDetector.start();
     }
 
-    Optional<PairMember> find(RunRight runRight) {
-        return Optional.ofNullable(members.get(runRight));
+    Optional<PairMember> find(ReplicaId replicaId) {
+        return Optional.ofNullable(members.get(replicaId));
     }
 
     /** Returns the address on which the prepared secondary waits for its primary. */
-    PairAddress address(RunRight secondary) {
+    PairAddress secondaryAddress(ReplicaId secondary) {
         var member = members.get(secondary);
         if (member == null || !member.state().isSecondary()) {
             throw new HypervisorException(
                     secondary + " is already running on this server, but not as a secondary.",
                     false);
         }
-        return member.state().address();
+        return member.state().secondaryAddress();
     }
 
     /**
      * Returns a stage that completes once the secondary is in sync with the given primary.
      * Thread-safe.
      */
-    CompletionStage<Void> whenInSync(RunRight secondary, RunRight primary) {
+    CompletionStage<Void> confirmSync(ReplicaId secondary, ReplicaId primary) {
         var member = members.get(secondary);
         if (member == null || !member.state().peer().equals(primary)) {
             return CompletableFuture.failedFuture(
@@ -141,7 +141,7 @@ final class PairRegistry {
                             secondary + " is not the secondary of " + primary + " on this server.",
                             false));
         }
-        switch (member.state().address().purpose()) {
+        switch (member.state().secondaryAddress().purpose()) {
             case LOCKSTEP -> {
                 // A lockstep secondary detects by itself that it is in sync.
             }
@@ -153,16 +153,16 @@ final class PairRegistry {
                                 var target =
                                         new MigrationTarget(
                                                 settings, member.replica(), member.qmp());
-                                if (target.hasArrived()) {
+                                if (target.hasReceivedGuest()) {
                                     member.onSyncCompleted();
                                 }
                             });
         }
-        return member.whenFollowing();
+        return member.whenInSync();
     }
 
     /** Switches the primary's guest to the disks of its mirror. This method blocks. */
-    void borrowDisks(RunRight primary, RunRight mirror) throws IOException {
+    void borrowDisks(ReplicaId primary, ReplicaId mirror) throws IOException {
         var member = members.get(primary);
         if (member == null || !member.state().peer().equals(mirror)) {
             throw new HypervisorException(
@@ -176,7 +176,7 @@ final class PairRegistry {
      * Forces a checkpoint and throws if the pair does not complete it. This method blocks and is
      * thread-safe.
      */
-    void forceCheckpoint(RunRight primary, RunRight secondary) {
+    void forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
         var member = members.get(primary);
         if (member == null || !member.state().peer().equals(secondary)) {
             throw new HypervisorException(
@@ -191,18 +191,18 @@ final class PairRegistry {
     }
 
     /** Implements {@link dev.belay.replica.PairOperations#onPeerSilent}. Thread-safe. */
-    boolean onPeerSilent(RunRight runRight) {
-        var member = members.get(runRight);
+    boolean onPeerSilent(ReplicaId replicaId) {
+        var member = members.get(replicaId);
         if (member != null && member.state().isLockstep()) {
-            member.peerLoss().onPeerUnresponsive();
+            member.peerLossHandler().onPeerUnresponsive();
         }
-        return member == null || !member.state().address().isMirror();
+        return member == null || !member.state().secondaryAddress().isMirror();
     }
 
     /** Returns whether the replica runs in lockstep or is syncing for lockstep. Thread-safe. */
-    boolean isLockstepMember(RunRight runRight) {
-        var member = members.get(runRight);
-        return member != null && member.state().address().purpose() == PairPurpose.LOCKSTEP;
+    boolean isLockstepMember(ReplicaId replicaId) {
+        var member = members.get(replicaId);
+        return member != null && member.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
     }
 
     /**
@@ -210,14 +210,14 @@ final class PairRegistry {
      * the VMs during a node restart. A member that hangs or fails is logged and skipped. This
      * method blocks for at most one second.
      */
-    void keepAlive(Incarnation incarnation, Duration extension) {
+    void keepAliveForRestart(Incarnation incarnation, Duration extension) {
         var threads =
                 members.values().stream()
                         .filter(member ->
-                                member.replica().runRight().incarnation().equals(incarnation))
+                                member.replica().replicaId().incarnation().equals(incarnation))
                         .map(member ->
-                                Threads.daemon("keep-" + member.replica().runRight().vm())
-                                        .start(() -> keepAlive(member, extension)))
+                                Threads.daemon("keep-" + member.replica().replicaId().vm())
+                                        .start(() -> keepAliveForRestart(member, extension)))
                         .toList();
         var deadline = TimeMark.after(KEEP_ALIVE_TIMEOUT);
         for (var thread : threads) {
@@ -234,33 +234,33 @@ final class PairRegistry {
         }
     }
 
-    private static void keepAlive(PairMember member, Duration extension) {
+    private static void keepAliveForRestart(PairMember member, Duration extension) {
         try {
             member.vouching().keepAliveForRestart(extension);
         } catch (IOException | RuntimeException e) {
             log.warn(
                     "{} cannot be kept running during the node restart",
-                    member.replica().runRight(),
+                    member.replica().replicaId(),
                     e);
         }
     }
 
     /** Removes the member whose replica has exited. Thread-safe. */
-    void onReplicaEnded(RunRight runRight) {
-        var member = members.remove(runRight);
+    void onReplicaExited(ReplicaId replicaId) {
+        var member = members.remove(replicaId);
         if (member != null) {
-            member.leave();
+            member.beginLeavingPair();
         }
     }
 
     void close() {
-        members.values().forEach(PairMember::leave);
+        members.values().forEach(PairMember::beginLeavingPair);
         members.clear();
     }
 
     /** Dissolves the pair, after which the replica runs alone. */
     void dissolve(PairMember member) throws IOException {
         member.becomeStandalone();
-        members.remove(member.replica().runRight(), member);
+        members.remove(member.replica().replicaId(), member);
     }
 }

@@ -6,13 +6,13 @@ import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.migration.MigrationSource;
 import dev.belay.qemu.network.PacketFilter;
-import dev.belay.qemu.pair.BorrowerMigration;
+import dev.belay.qemu.pair.DiskBorrowerMigration;
 import dev.belay.qemu.pair.LockstepSync;
 import dev.belay.qemu.pair.MirrorSync;
 import dev.belay.qemu.pair.PairMember;
@@ -41,7 +41,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Syncs a running replica (a VM process) to another server, and rolls back failed syncs. The
  * sending replica is the primary. The receiving replica is the secondary, which may be a lockstep
- * peer, a disk mirror or a migration target. A {@link RunRight} identifies each replica. Calls for
+ * peer, a disk mirror or a migration target. A {@link ReplicaId} identifies each replica. Calls for
  * the same VM must not overlap, unless a method is marked as thread-safe.
  */
 final class PairSyncManager {
@@ -52,43 +52,43 @@ final class PairSyncManager {
     private final PairRegistry pairs;
 
     /** Returns the replica's lease deadline, and throws if the lease has expired. */
-    private final ToLongFunction<RunRight> leaseDeadline;
+    private final ToLongFunction<ReplicaId> leaseDeadlineLookup;
 
     /** Keyed by secondary, since each secondary is used for only one sync. */
-    private final Map<RunRight, Sync> syncs = new ConcurrentHashMap<>();
+    private final Map<ReplicaId, Sync> syncs = new ConcurrentHashMap<>();
 
     /** Secondaries whose pair has been dissolved. They must never be synced again. */
-    private final Set<RunRight> retiredSecondaries = ConcurrentHashMap.newKeySet();
+    private final Set<ReplicaId> retiredSecondaries = ConcurrentHashMap.newKeySet();
 
     PairSyncManager(
             QemuSettings settings,
             PacketFilter packetFilter,
             PairRegistry pairs,
-            ToLongFunction<RunRight> leaseDeadline) {
+            ToLongFunction<ReplicaId> leaseDeadlineLookup) {
         this.settings = settings;
         this.packetFilter = packetFilter;
         this.pairs = pairs;
-        this.leaseDeadline = leaseDeadline;
+        this.leaseDeadlineLookup = leaseDeadlineLookup;
     }
 
     /** A running or finished sync. Stopping the VM or dissolving the pair aborts it. */
     static final class Sync {
-        private final RunRight primary;
-        private final RunRight secondary;
+        private final ReplicaId primary;
+        private final ReplicaId secondary;
         private final CompletableFuture<List<Timing>> result = new CompletableFuture<>();
         private final CopyTimeEstimator timeEstimator = new CopyTimeEstimator();
         private volatile boolean aborted;
 
-        private Sync(RunRight primary, RunRight secondary) {
+        private Sync(ReplicaId primary, ReplicaId secondary) {
             this.primary = primary;
             this.secondary = secondary;
         }
 
-        RunRight primary() {
+        ReplicaId primary() {
             return primary;
         }
 
-        RunRight secondary() {
+        ReplicaId secondary() {
             return secondary;
         }
 
@@ -107,8 +107,8 @@ final class PairSyncManager {
      * Registers a new sync, which the caller must then run. Returns empty for a duplicate request;
      * use {@link #resultOf} to get the original outcome. Thread-safe.
      */
-    Optional<Sync> tryRegister(RunRight primary, RunRight secondary) {
-        if (isRunningOnMirrorDisks(primary)) {
+    Optional<Sync> tryRegister(ReplicaId primary, ReplicaId secondary) {
+        if (isBorrowingMirrorDisks(primary)) {
             // This guest uses its mirror's disks and is now migrating to the mirror's server. The
             // secondary is therefore reused, so discard the result of its previous sync.
             syncs.computeIfPresent(
@@ -126,18 +126,18 @@ final class PairSyncManager {
         return syncs.putIfAbsent(secondary, sync) == null ? Optional.of(sync) : Optional.empty();
     }
 
-    private boolean isRunningOnMirrorDisks(RunRight primary) {
-        return pairs.find(primary).filter(PairMember::isBorrowing).isPresent();
+    private boolean isBorrowingMirrorDisks(ReplicaId primary) {
+        return pairs.find(primary).filter(PairMember::isBorrowingMirrorDisks).isPresent();
     }
 
-    CompletableFuture<List<Timing>> resultOf(RunRight secondary) {
+    CompletableFuture<List<Timing>> resultOf(ReplicaId secondary) {
         var sync = syncs.get(secondary);
         return sync == null
                 ? CompletableFuture.failedFuture(syncEndedError(secondary))
                 : sync.result.copy();
     }
 
-    private static HypervisorException syncEndedError(RunRight secondary) {
+    private static HypervisorException syncEndedError(ReplicaId secondary) {
         return new HypervisorException("The sync with " + secondary + " has already ended.", false);
     }
 
@@ -168,7 +168,7 @@ final class PairSyncManager {
     }
 
     /** Signals the sync with this secondary to abort. Thread-safe. */
-    void abort(RunRight secondary) {
+    void abort(ReplicaId secondary) {
         var sync = syncs.get(secondary);
         if (sync != null) {
             sync.aborted = true;
@@ -198,23 +198,23 @@ final class PairSyncManager {
         var existingMember = finishRollbackAndFindMember(sync);
         if (existingMember != null
                 && existingMember.state().stage() == PairState.Stage.MOVED
-                && !existingMember.qmp().status().equals("postmigrate")) {
+                && !existingMember.qmp().runState().equals("postmigrate")) {
             // The saved state says that the guest has migrated, but it was resumed on this server.
             // The node crashed before it could update the state.
             rollBack(existingMember);
             throw new HypervisorException(sync.primary + " has resumed on this server.", true);
         }
         if (existingMember != null
-                && existingMember.isBorrowing()
+                && existingMember.isBorrowingMirrorDisks()
                 && existingMember.state().peer().equals(sync.secondary)
                 && address.purpose() == PairPurpose.MIGRATION) {
-            replica.watchdogs().extend(leaseDeadline.applyAsLong(sync.primary));
-            return new BorrowerMigration(
+            replica.watchdogs().extendDeadline(leaseDeadlineLookup.applyAsLong(sync.primary));
+            return new DiskBorrowerMigration(
                             settings, existingMember, address, sync::throwIfAborted, syncContext)
                     .run();
         }
         if (existingMember != null) {
-            if (existingMember.state().isJoined()
+            if (existingMember.state().hasCompletedSync()
                     && existingMember.state().peer().equals(sync.secondary)) {
                 return List.of();
             }
@@ -231,14 +231,14 @@ final class PairSyncManager {
             throw syncEndedError(sync.secondary);
         }
         sync.throwIfAborted();
-        replica.watchdogs().extend(leaseDeadline.applyAsLong(sync.primary));
+        replica.watchdogs().extendDeadline(leaseDeadlineLookup.applyAsLong(sync.primary));
         var state = new PairState(PairState.Stage.RAISING, sync.secondary, address);
         state.write(replica.files());
         var member = pairs.register(replica, state);
         Runnable abortCheck =
                 () -> {
                     sync.throwIfAborted();
-                    member.peerLoss().throwIfSyncFailed();
+                    member.peerLossHandler().throwIfSyncFailed();
                 };
         try {
             // Saving the TPM state also attaches a writer to the TPM's disk. That must happen
@@ -265,7 +265,7 @@ final class PairSyncManager {
                 member.completeSync(PairState.Stage.MOVED);
                 return timings;
             }
-            packetFilter.setComparedOnly(replica.taps(), true);
+            packetFilter.setPassOnlyComparedTraffic(replica.taps(), true);
             var timings =
                     new LockstepSync(
                                     settings,
@@ -273,7 +273,7 @@ final class PairSyncManager {
                                     abortCheck,
                                     syncContext.withProgressListener((stage, percent) -> {
                                         if (stage == SyncStage.LOCKSTEP) {
-                                            member.events().onReplicationStarting();
+                                            member.eventHandler().onReplicationStarting();
                                         }
                                         progressListener.accept(stage, percent);
                                     }))
@@ -315,7 +315,7 @@ final class PairSyncManager {
         log.warn("{} could not sync with {}", sync.primary, sync.secondary, cause);
         var message =
                 sync.primary
-                        + switch (member.state().address().purpose()) {
+                        + switch (member.state().secondaryAddress().purpose()) {
                             case LOCKSTEP -> " could not establish lockstep with ";
                             case MIRROR -> " could not replicate its disks to ";
                             case MIGRATION -> " could not be migrated to ";
@@ -344,7 +344,7 @@ final class PairSyncManager {
 
     /** Rolls back a sync that failed, or that an earlier node process left unfinished. */
     void rollBack(PairMember member) throws IOException {
-        member.leave();
+        member.beginLeavingPair();
         new PrimaryDetacher(member.replica(), member.qmp(), member.state())
                 .detach(new LapTimer(), () -> packetFilter.unmute(member.replica().taps()));
         pairs.dissolve(member);
@@ -358,7 +358,7 @@ final class PairSyncManager {
      * sync.
      */
     void rollBackIfCurrent(PairMember member) throws IOException {
-        if (pairs.find(member.replica().runRight()).orElse(null) == member) {
+        if (pairs.find(member.replica().replicaId()).orElse(null) == member) {
             rollBack(member);
         }
     }
@@ -367,12 +367,12 @@ final class PairSyncManager {
      * Discards the sync's result, so that a late duplicate of the sync command does not report
      * success.
      */
-    void discardSync(RunRight secondary) {
+    void discardSync(ReplicaId secondary) {
         syncs.remove(secondary);
         retire(secondary);
     }
 
-    private void retire(RunRight secondary) {
+    private void retire(ReplicaId secondary) {
         retiredSecondaries.removeIf(retired ->
                 retired.vm().equals(secondary.vm()) && secondary.epoch().isAfter(retired.epoch()));
         retiredSecondaries.add(secondary);

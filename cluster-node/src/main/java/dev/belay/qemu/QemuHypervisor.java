@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.PeerQemuBuilds;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
@@ -30,7 +30,7 @@ public final class QemuHypervisor implements AutoCloseable {
     private final HypervisorContext context;
     private final PairRegistry pairRegistry;
     private final ReplicaTerminator terminator;
-    private final QemuReplicas replicas;
+    private final QemuReplicas replicaOperations;
     private final QemuPairOperations pairOperations;
     private final QemuServerInspector inspector;
     private final ReplicaLogRotator logRotator;
@@ -61,10 +61,10 @@ public final class QemuHypervisor implements AutoCloseable {
                         settings,
                         context.packetFilter(),
                         pairRegistry,
-                        context.leases()::requireValid);
+                        context.leases()::requireValidDeadline);
         this.terminator = new ReplicaTerminator(context, pairRegistry);
         var launcher = new ReplicaLauncher(context, terminator, this::onReplicaEvent);
-        this.replicas =
+        this.replicaOperations =
                 new QemuReplicas(
                         context,
                         launcher,
@@ -80,7 +80,7 @@ public final class QemuHypervisor implements AutoCloseable {
     }
 
     public Hypervisor asHypervisor() {
-        return new Hypervisor(replicas, pairOperations, inspector);
+        return new Hypervisor(replicaOperations, pairOperations, inspector);
     }
 
     public BulkQueue bulkQueue() {
@@ -88,7 +88,7 @@ public final class QemuHypervisor implements AutoCloseable {
     }
 
     Replicas replicas() {
-        return replicas;
+        return replicaOperations;
     }
 
     PairOperations pairs() {
@@ -101,10 +101,10 @@ public final class QemuHypervisor implements AutoCloseable {
 
     private void onReplicaEvent(ReplicaEvent event) {
         if (event instanceof ReplicaEvent.Exited) {
-            pairRegistry.onReplicaEnded(event.runRight());
-            terminator.removeTapsLater(event.runRight().vm());
+            pairRegistry.onReplicaExited(event.replicaId());
+            terminator.removeTapsLater(event.replicaId().vm());
         }
-        replicas.publish(event);
+        replicaOperations.publish(event);
     }
 
     /**
@@ -124,14 +124,14 @@ public final class QemuHypervisor implements AutoCloseable {
      */
     public void announceGuests() {
         for (var replica : context.replicas().all()) {
-            var runRight = replica.runRight();
+            var replicaId = replica.replicaId();
             if (replica.isRunning()
                     && !(replica.status().pairRole() instanceof PairRole.Secondary)) {
                 VmWorkQueue.runInBackground(
-                        "announce " + runRight,
+                        "announce " + replicaId,
                         () -> {
-                            Takeover.announce(
-                                    new PairQmp(runRight, replica::qmp),
+                            Takeover.announceGuest(
+                                    new PairQmp(replicaId, replica::qmp),
                                     replica.spec().nics().size());
                             return VmWorkQueue.voidResult();
                         });
@@ -140,17 +140,17 @@ public final class QemuHypervisor implements AutoCloseable {
     }
 
     /** Returns how many lockstep checkpoints the primary has completed. Visible for testing. */
-    long checkpointCount(RunRight primary) {
-        return pairRegistry.find(primary).map(member -> member.checkpoints().count()).orElse(0L);
+    long checkpointCount(ReplicaId primary) {
+        return pairRegistry.find(primary).map(member -> member.checkpoints().checkpointCount()).orElse(0L);
     }
 
     /** Returns the QMP connection to the replica's QEMU. Visible for testing. */
-    @Nullable QmpClient qmp(RunRight runRight) {
-        return context.replicas().find(runRight).map(Replica::qmp).orElse(null);
+    @Nullable QmpClient qmp(ReplicaId replicaId) {
+        return context.replicas().find(replicaId).map(Replica::qmp).orElse(null);
     }
 
     /** Returns the QMP connection to the replica's storage daemon. Visible for testing. */
-    @Nullable QmpClient storageQmp(RunRight runRight) {
-        return context.replicas().find(runRight).map(Replica::storageQmp).orElse(null);
+    @Nullable QmpClient storageQmp(ReplicaId replicaId) {
+        return context.replicas().find(replicaId).map(Replica::storageQmp).orElse(null);
     }
 }

@@ -1,6 +1,6 @@
 package dev.belay.qemu;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.CpuLevel;
 import dev.belay.model.spec.Firmware;
 import dev.belay.os.Tool;
@@ -32,7 +32,7 @@ import java.util.stream.Stream;
 public final class QemuInstallation {
     private static final int MIN_MAJOR_VERSION = 11;
     private static final int MIN_MINOR_VERSION = 1;
-    private static final String QEMU = "QEMU";
+    private static final String QEMU_COMPONENT = "QEMU";
     private static final String INSTALL_REMEDY =
             "Install QEMU %d.%d or newer (Debian 13: from trixie-backports)."
                     .formatted(MIN_MAJOR_VERSION, MIN_MINOR_VERSION);
@@ -50,14 +50,14 @@ public final class QemuInstallation {
 
     private final ConcurrentMap<Platform, GuestCpu> cpuByPlatform;
     private final ConcurrentMap<Map.Entry<Platform, String>, List<String>> missingFeaturesByModel;
-    private final ConcurrentMap<QemuBuild, Boolean> sandboxSupport;
+    private final ConcurrentMap<QemuBuild, Boolean> sandboxSupportByBuild;
     private final AcceleratorSelector acceleratorSelector;
 
     /**
      * The inputs that determine a guest's CPU. They can change while the node runs, for example
      * when QEMU is upgraded or the KVM module is loaded.
      */
-    record Platform(QemuBuild build, boolean hasKvm) {}
+    record Platform(QemuBuild currentBuild, boolean hasKvm) {}
 
     public QemuInstallation(QemuSettings settings) {
         this.settings = settings;
@@ -67,7 +67,7 @@ public final class QemuInstallation {
         this.versionOutputByBuild = new ConcurrentHashMap<>();
         this.cpuByPlatform = new ConcurrentHashMap<>();
         this.missingFeaturesByModel = new ConcurrentHashMap<>();
-        this.sandboxSupport = new ConcurrentHashMap<>();
+        this.sandboxSupportByBuild = new ConcurrentHashMap<>();
     }
 
     private QemuInstallation(QemuInstallation original, String configuredMachineType) {
@@ -78,7 +78,7 @@ public final class QemuInstallation {
         this.versionOutputByBuild = original.versionOutputByBuild;
         this.cpuByPlatform = original.cpuByPlatform;
         this.missingFeaturesByModel = original.missingFeaturesByModel;
-        this.sandboxSupport = original.sandboxSupport;
+        this.sandboxSupportByBuild = original.sandboxSupportByBuild;
     }
 
     /** Returns a copy that uses a running VM's machine type and shares this object's caches. */
@@ -95,9 +95,9 @@ public final class QemuInstallation {
      * Returns the settings for QEMU's command line, with KVM and the sandbox disabled if they do
      * not work.
      */
-    QemuSettings guestSettings() {
-        var usableSettings = acceleratorSelector.settings(build());
-        return sandboxSupport.computeIfAbsent(build(), _ -> hasSandbox())
+    QemuSettings effectiveSettings() {
+        var usableSettings = acceleratorSelector.effectiveSettings(currentBuild());
+        return sandboxSupportByBuild.computeIfAbsent(currentBuild(), _ -> hasSandbox())
                 ? usableSettings
                 : QemuSettingsBuilder.builder(usableSettings)
                         .confinement(new ConfinementSettings(false, List.of()))
@@ -117,13 +117,13 @@ public final class QemuInstallation {
     }
 
     Optional<String> kvmFailure() {
-        return acceleratorSelector.kvmFailure(build());
+        return acceleratorSelector.kvmFailure(currentBuild());
     }
 
-    GuestCpu cpu() {
+    GuestCpu guestCpu() {
         return cpuByPlatform.computeIfAbsent(
-                platform(build()),
-                _ -> GuestCpu.of(guestSettings()).withCapabilities(guestSettings()));
+                platform(currentBuild()),
+                _ -> GuestCpu.detect(effectiveSettings()).withProbedCapabilities(effectiveSettings()));
     }
 
     /**
@@ -132,7 +132,7 @@ public final class QemuInstallation {
     Optional<String> cpuProblem(String levelOrModel) {
         var level = CpuLevel.fromName(levelOrModel);
         if (level.isPresent()) {
-            return cpu().identity()
+            return guestCpu().identity()
                             .level()
                             .filter(hostLevel -> hostLevel.compareTo(level.get()) >= 0)
                             .isEmpty()
@@ -144,7 +144,7 @@ public final class QemuInstallation {
         try {
             var missing =
                     missingFeaturesByModel.computeIfAbsent(
-                            Map.entry(platform(build()), levelOrModel),
+                            Map.entry(platform(currentBuild()), levelOrModel),
                             _ -> missingFeatures(levelOrModel));
             return Optional.of(
                             "This server lacks features of the CPU model %s: %s. Use an older model, or cpu: auto."
@@ -158,26 +158,26 @@ public final class QemuInstallation {
     }
 
     private List<String> missingFeatures(String model) {
-        return GuestCpu.of(QemuSettingsBuilder.builder(guestSettings()).cpu(model).build())
+        return GuestCpu.detect(QemuSettingsBuilder.builder(effectiveSettings()).cpu(model).build())
                 .identity()
                 .missingFeatures();
     }
 
     /**
-     * Throws if the running QEMU uses a different accelerator than {@link #cpu} reports. The
+     * Throws if the running QEMU uses a different accelerator than {@link #guestCpu} reports. The
      * cluster pairs servers based on that report, but each QEMU process can fall back to emulation
      * independently.
      */
-    void requireSameAccelerator(RunRight runRight, PairQmp qemu) {
-        var usedAccelerator = qemu.run("query-accelerators").path("enabled").asText();
-        if (!usedAccelerator.equals(cpu().accelerator())) {
+    void requireReportedAccelerator(ReplicaId replicaId, PairQmp qmp) {
+        var usedAccelerator = qmp.run("query-accelerators").path("enabled").asText();
+        if (!usedAccelerator.equals(guestCpu().accelerator())) {
             throw new HypervisorException(
                     "%s is running with accelerator %s on %s, which now uses %s, so the two instances would not match. Stop and start the VM."
                             .formatted(
-                                    runRight.vm(),
+                                    replicaId.vm(),
                                     usedAccelerator,
-                                    runRight.server(),
-                                    cpu().accelerator()),
+                                    replicaId.server(),
+                                    guestCpu().accelerator()),
                     false);
         }
     }
@@ -225,7 +225,7 @@ public final class QemuInstallation {
                             "The ip command is missing. It is required to create tap devices for VMs.",
                             "Install the iproute2 package."));
         }
-        PacketFilter.checkSupport()
+        PacketFilter.unsupportedReason()
                 .ifPresent(problem ->
                         problems.add(
                                 new MissingPrerequisite("nft", problem, PacketFilter.SETUP_HINT)));
@@ -264,7 +264,7 @@ public final class QemuInstallation {
         if (!Files.isExecutable(program)) {
             problems.add(
                     new MissingPrerequisite(
-                            QEMU,
+                            QEMU_COMPONENT,
                             "QEMU is missing: no executable at " + program + ".",
                             "Install QEMU "
                                     + MIN_MAJOR_VERSION
@@ -274,11 +274,11 @@ public final class QemuInstallation {
             return;
         }
         var result = queryVersion(program);
-        var version = VERSION.matcher(result.output());
-        if (!result.isSuccess() || !version.find()) {
+        var versionMatcher = VERSION.matcher(result.output());
+        if (!result.isSuccess() || !versionMatcher.find()) {
             problems.add(
                     new MissingPrerequisite(
-                            QEMU,
+                            QEMU_COMPONENT,
                             program
                                     + " --version did not report a version: "
                                     + result.errorMessage()
@@ -286,14 +286,14 @@ public final class QemuInstallation {
                             INSTALL_REMEDY));
             return;
         }
-        var major = Integer.parseInt(version.group(1));
-        var minor = Integer.parseInt(version.group(2));
+        var major = Integer.parseInt(versionMatcher.group(1));
+        var minor = Integer.parseInt(versionMatcher.group(2));
         if (major < MIN_MAJOR_VERSION
                 || (major == MIN_MAJOR_VERSION && minor < MIN_MINOR_VERSION)) {
             problems.add(
                     new MissingPrerequisite(
-                            QEMU,
-                            program + " is " + version.group() + ", which is too old.",
+                            QEMU_COMPONENT,
+                            program + " is " + versionMatcher.group() + ", which is too old.",
                             INSTALL_REMEDY));
         }
     }
@@ -303,7 +303,7 @@ public final class QemuInstallation {
      * cached until the binary is replaced.
      */
     public String version() {
-        var cachedResult = versionOutputByBuild.get(build());
+        var cachedResult = versionOutputByBuild.get(currentBuild());
         var result = cachedResult == null ? queryVersion(settings.qemuBinary()) : cachedResult;
         var matcher = FULL_VERSION.matcher(result.output());
         if (!result.isSuccess() || !matcher.find()) {
@@ -328,10 +328,10 @@ public final class QemuInstallation {
                 .anyMatch(candidate ->
                         new LockstepSelfTest(
                                         candidate,
-                                        build(),
+                                        currentBuild(),
                                         version(),
                                         machineType(Firmware.BIOS),
-                                        GuestCpu.of(candidate))
+                                        GuestCpu.detect(candidate))
                                 .hasPassed());
     }
 
@@ -343,7 +343,7 @@ public final class QemuInstallation {
         return result;
     }
 
-    private QemuBuild build() {
+    private QemuBuild currentBuild() {
         return QemuBuild.of(settings.qemuBinary())
                 .orElseThrow(() ->
                         new HypervisorException(
@@ -357,10 +357,10 @@ public final class QemuInstallation {
      */
     String machineType(Firmware firmware) {
         var binary = settings.qemuBinary();
-        var requestedType = machineForFirmware(configuredMachineType, firmware);
+        var requestedType = machineTypeForFirmware(configuredMachineType, firmware);
         var machineHelp =
                 machineHelpByBuild.computeIfAbsent(
-                        build(),
+                        currentBuild(),
                         _ -> {
                             var result =
                                     Tool.run(
@@ -391,7 +391,7 @@ public final class QemuInstallation {
      * Returns the machine type for the given firmware. UEFI has only been tested on the q35
      * chipset, so a UEFI VM gets the q35 equivalent of the configured type.
      */
-    public static String machineForFirmware(String configuredType, Firmware firmware) {
+    public static String machineTypeForFirmware(String configuredType, Firmware firmware) {
         return switch (firmware) {
             case BIOS -> configuredType;
             case UEFI, UEFI_SECURE ->

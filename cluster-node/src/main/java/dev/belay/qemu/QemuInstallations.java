@@ -7,7 +7,7 @@ import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
@@ -53,7 +53,7 @@ final class QemuInstallations implements QemuBuilds {
      * Older Belay versions do not report machine types, and refuse to migrate a VM to another QEMU
      * version.
      */
-    private static final int UPGRADES_MIN_CLUSTER_VERSION = 4;
+    private static final int MIN_CLUSTER_VERSION_FOR_QEMU_UPGRADE = 4;
 
     private final IntSupplier clusterVersion;
     private final QemuInstallation configuredQemu;
@@ -80,7 +80,7 @@ final class QemuInstallations implements QemuBuilds {
     /** Returns the QEMU on which to start a VM. This method returns quickly. */
     QemuInstallation forNewVm() {
         return usableBuilds().stream()
-                .filter(peerBuilds::isUsableOnAll)
+                .filter(peerBuilds::isUsableOnAllPeers)
                 .findFirst()
                 .flatMap(this::find)
                 .orElse(configuredQemu);
@@ -90,10 +90,10 @@ final class QemuInstallations implements QemuBuilds {
      * Returns the QEMU to use for a local mirror, secondary or migration target. The primary runs
      * on another server. This method blocks.
      */
-    QemuInstallation forPeerOf(RunRight primary, PairPurpose purpose, VmSpec spec) {
-        var newestQemu = forNewVm();
+    QemuInstallation forPeerOf(ReplicaId primary, PairPurpose purpose, VmSpec spec) {
+        var newestCommonQemu = forNewVm();
         if (purpose == PairPurpose.MIRROR) {
-            return newestQemu;
+            return newestCommonQemu;
         }
         var primaryBuild = peerBuilds.buildOf(primary);
         var machineType = remoteMachineType(primary);
@@ -101,9 +101,9 @@ final class QemuInstallations implements QemuBuilds {
                 purpose == PairPurpose.MIGRATION
                         && machineType.isPresent()
                         && primaryBuild
-                                .filter(build -> isUpgrade(build, newestQemu, spec))
+                                .filter(build -> isUpgrade(build, newestCommonQemu, spec))
                                 .isPresent();
-        var qemu = shouldUpgrade ? newestQemu : requireSameBuild(primary, primaryBuild);
+        var qemu = shouldUpgrade ? newestCommonQemu : requireSameBuildOrVersion(primary, primaryBuild);
         return machineType.map(qemu::withMachineType).orElse(qemu);
     }
 
@@ -114,23 +114,23 @@ final class QemuInstallations implements QemuBuilds {
                 buildOf(targetQemu.settings().qemuBinary()).map(newestFirst::indexOf).orElse(0);
         return (sourceIndex < 0 || targetIndex < sourceIndex)
                 && QemuVersions.canMigrate(
-                        version(sourceBuild),
+                        versionOf(sourceBuild),
                         targetQemu.version(),
                         QemuCommand.cpuOption(targetQemu.settings(), spec));
     }
 
-    private Optional<String> remoteMachineType(RunRight replica) {
-        return clusterVersion.getAsInt() < UPGRADES_MIN_CLUSTER_VERSION
+    private Optional<String> remoteMachineType(ReplicaId replica) {
+        return clusterVersion.getAsInt() < MIN_CLUSTER_VERSION_FOR_QEMU_UPGRADE
                 ? Optional.empty()
                 : peerBuilds.machineType(replica);
     }
 
-    private QemuInstallation requireSameBuild(RunRight primary, Optional<String> primaryBuild) {
+    private QemuInstallation requireSameBuildOrVersion(ReplicaId primary, Optional<String> primaryBuild) {
         var localQemu = primaryBuild.isEmpty() ? Optional.of(forNewVm()) : find(primaryBuild.get());
         return localQemu
                 .or(() ->
                         Optional.of(forNewVm())
-                                .filter(qemu -> qemu.version().equals(version(primaryBuild.get()))))
+                                .filter(qemu -> qemu.version().equals(versionOf(primaryBuild.get()))))
                 .orElseThrow(() ->
                         new HypervisorException(
                                         "%s is running on QEMU %s, which is no longer installed on this server. Stop and start the VM to switch to the latest build."
@@ -143,18 +143,18 @@ final class QemuInstallations implements QemuBuilds {
      * Returns the QEMU version and machine type of a secondary on another server. This method
      * blocks.
      */
-    PeerQemu peerQemu(RunRight secondary, Firmware firmware) {
+    PeerQemu peerQemu(ReplicaId secondary, Firmware firmware) {
         var secondaryBuild = peerBuilds.buildOf(secondary);
         var localQemu = secondaryBuild.flatMap(this::find).orElseGet(this::forNewVm);
         return new PeerQemu(
-                secondaryBuild.map(QemuInstallations::version).orElseGet(localQemu::version),
+                secondaryBuild.map(QemuInstallations::versionOf).orElseGet(localQemu::version),
                 remoteMachineType(secondary).orElseGet(() -> localQemu.machineType(firmware)));
     }
 
     /** The QEMU version and versioned machine type of a replica on another server. */
     record PeerQemu(String version, String machine) {}
 
-    private static String version(String build) {
+    private static String versionOf(String build) {
         return build.split("-", 2)[0];
     }
 
@@ -217,7 +217,7 @@ final class QemuInstallations implements QemuBuilds {
 
     @Override
     public boolean isNeeded(String build) {
-        return runningBuilds().contains(build) || peerBuilds.isRunningOnAny(build);
+        return runningBuilds().contains(build) || peerBuilds.isRunningOnAnyPeer(build);
     }
 
     @Override

@@ -6,7 +6,7 @@ import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.pair.PairMember;
@@ -58,16 +58,16 @@ final class QemuPairOperations implements PairOperations {
                         context.packetFilter(),
                         pairs,
                         syncManager,
-                        context.leases()::requireValid);
+                        context.leases()::requireValidDeadline);
     }
 
     @Override
     public CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary,
-            RunRight primary,
+            ReplicaId secondary,
+            ReplicaId primary,
             PairPurpose purpose,
             VmSpec requestedSpec,
-            DiskHistory history) {
+            DiskHistory diskHistory) {
         var spec = context.images().paths().resolve(requestedSpec);
         return launcher.submit(
                 "prepare " + secondary,
@@ -82,7 +82,7 @@ final class QemuPairOperations implements PairOperations {
                                                         context.images()
                                                                 .paths()
                                                                 .resolve(
-                                                                        history
+                                                                        diskHistory
                                                                                 .withoutUnneededImages(
                                                                                         spec))));
                         requireLockstepSupport(spec, purpose);
@@ -100,20 +100,20 @@ final class QemuPairOperations implements PairOperations {
                                     () -> context.installations().forPeerOf(primary, purpose, spec),
                                     startSequence ->
                                             startSequence.runAsSecondary(
-                                                    purpose, primary, history));
+                                                    purpose, primary, diskHistory));
                     if (replica.status().pairRole() instanceof PairRole.Alone) {
                         pairs.reattach(replica);
                     }
-                    var mirror =
+                    var mirrorToRepurpose =
                             pairs.find(secondary)
                                     .filter(member ->
                                             member.state().stage() == PairState.Stage.MIRRORING
-                                                    && member.state().address().purpose()
+                                                    && member.state().secondaryAddress().purpose()
                                                             != purpose);
-                    if (mirror.isPresent()) {
-                        repurposeMirror(mirror.get(), primary, purpose, spec, attempt);
+                    if (mirrorToRepurpose.isPresent()) {
+                        repurposeMirror(mirrorToRepurpose.get(), primary, purpose, spec, attempt);
                     }
-                    return pairs.address(secondary);
+                    return pairs.secondaryAddress(secondary);
                 });
     }
 
@@ -132,10 +132,10 @@ final class QemuPairOperations implements PairOperations {
      */
     private void repurposeMirror(
             PairMember mirror,
-            RunRight primary,
+            ReplicaId primary,
             PairPurpose purpose,
             VmSpec currentSpec,
-            ReplicaLauncher.Attempt attempt)
+            ReplicaLauncher.StartAttempt attempt)
             throws IOException {
         var replica = mirror.replica();
         if (purpose == PairPurpose.MIGRATION) {
@@ -143,7 +143,7 @@ final class QemuPairOperations implements PairOperations {
             var spec = replica.spec().withCdroms(currentSpec.cdroms());
             context.specCheck().requireRunnable(context.diskCopies().withoutUnneededImages(spec));
             replica.saveManifest(replica.manifest().withSpec(spec));
-            mirror.setAddress(
+            mirror.setSecondaryAddress(
                     launcher.newStartSequence(
                                     replica,
                                     attempt,
@@ -153,7 +153,7 @@ final class QemuPairOperations implements PairOperations {
             // Terminate the target QEMU before changing the address. A plain mirror is assumed to
             // have no QEMU, so nothing would check for it later.
             replica.removeMigrationTarget();
-            mirror.setAddress(
+            mirror.setSecondaryAddress(
                     PairAddress.forMirror(
                             context.settings().nbdAddress(), replica.manifest().nbdPort()));
         }
@@ -161,8 +161,8 @@ final class QemuPairOperations implements PairOperations {
 
     @Override
     public CompletionStage<List<Timing>> sync(
-            RunRight primary,
-            RunRight secondary,
+            ReplicaId primary,
+            ReplicaId secondary,
             PairAddress address,
             BiConsumer<SyncStage, Integer> progressListener) {
         syncManager
@@ -191,7 +191,7 @@ final class QemuPairOperations implements PairOperations {
         var replica = context.replicas().requireRunning(sync.primary());
         if (!address.isMirror()) {
             requireLockstepSupport(replica.spec(), address.purpose());
-            replica.media()
+            replica.cdDrives()
                     .replicationObstacle()
                     .or(replica.libvirt()::externalChangeWarning)
                     .ifPresent(reason -> {
@@ -200,27 +200,27 @@ final class QemuPairOperations implements PairOperations {
                         throw new HypervisorException(reason, false);
                     });
             if (replica.spec().adopted().isEmpty()) {
-                prober.requireCompatible(replica, sync.secondary(), address.purpose());
+                prober.requireCompatibleWithSecondary(replica, sync.secondary(), address.purpose());
             }
         }
         var access = new ReplicaAccess(context.settings(), replica);
         access.allowPeer(address);
-        try (var ticket = SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
-            return syncManager.run(sync, replica, address, ticket, progressListener);
+        try (var queueTicket = SyncTicket.of(context.bulkQueue(), replica.spec(), address.purpose())) {
+            return syncManager.run(sync, replica, address, queueTicket, progressListener);
         } finally {
-            if (pairs.find(replica.runRight()).isEmpty()) {
-                access.revokePeer();
+            if (pairs.find(replica.replicaId()).isEmpty()) {
+                access.revokePeerAccess();
             }
         }
     }
 
     @Override
-    public CompletionStage<Void> awaitLockstep(RunRight secondary, RunRight primary) {
-        return pairs.whenInSync(secondary, primary);
+    public CompletionStage<Void> awaitSync(ReplicaId secondary, ReplicaId primary) {
+        return pairs.confirmSync(secondary, primary);
     }
 
     @Override
-    public CompletionStage<List<Timing>> goSolo(RunRight winner, RunRight loser) {
+    public CompletionStage<List<Timing>> goSolo(ReplicaId winner, ReplicaId loser) {
         syncManager.abort(loser);
         return context.workQueue()
                 .submit(
@@ -233,12 +233,12 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public CompletionStage<Void> borrowDisks(RunRight primary, RunRight mirror) {
-        if (pairs.find(primary).filter(PairMember::isBorrowing).isPresent()) {
+    public CompletionStage<Void> borrowDisks(ReplicaId primary, ReplicaId mirror) {
+        if (pairs.find(primary).filter(PairMember::isBorrowingMirrorDisks).isPresent()) {
             syncManager.abort(mirror);
         }
         return context.workQueue()
-                .submitStep(
+                .submitVoid(
                         "switch " + primary + " to the disks of " + mirror,
                         primary.vm(),
                         () -> {
@@ -252,7 +252,7 @@ final class QemuPairOperations implements PairOperations {
      * checkpoint.
      */
     @Override
-    public CompletionStage<Void> forceCheckpoint(RunRight primary, RunRight secondary) {
+    public CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
         CompletionStage<Void> checkpoint =
                 VmWorkQueue.runInBackground(
                         "checkpoint " + primary,
@@ -269,7 +269,7 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean onPeerSilent(RunRight replica) {
+    public boolean onPeerSilent(ReplicaId replica) {
         return pairs.onPeerSilent(replica);
     }
 
@@ -278,22 +278,22 @@ final class QemuPairOperations implements PairOperations {
      * the rules.
      */
     @Override
-    public void setProtectionLevel(RunRight runRight, ProtectionLevel level) {
-        pairs.find(runRight).ifPresent(PairMember::recordCoordinatorContact);
-        boolean comparedTrafficOnly = level == ProtectionLevel.SYSTEM;
-        if (needsFilterUpdate(runRight, comparedTrafficOnly)) {
+    public void setProtectionLevel(ReplicaId replicaId, ProtectionLevel level) {
+        pairs.find(replicaId).ifPresent(PairMember::recordCoordinatorContact);
+        boolean passOnlyComparedTraffic = level == ProtectionLevel.SYSTEM;
+        if (needsFilterUpdate(replicaId, passOnlyComparedTraffic)) {
             context.workQueue()
-                    .submitStep(
-                            "update the packet filter of " + runRight + " for its protection level",
-                            runRight.vm(),
+                    .submitVoid(
+                            "update the packet filter of " + replicaId + " for its protection level",
+                            replicaId.vm(),
                             () -> {
-                                if (needsFilterUpdate(runRight, comparedTrafficOnly)) {
+                                if (needsFilterUpdate(replicaId, passOnlyComparedTraffic)) {
                                     context.packetFilter()
-                                            .setComparedOnly(
+                                            .setPassOnlyComparedTraffic(
                                                     context.replicas()
-                                                            .requireRunning(runRight)
+                                                            .requireRunning(replicaId)
                                                             .taps(),
-                                                    comparedTrafficOnly);
+                                                    passOnlyComparedTraffic);
                                 }
                             })
                     .whenComplete((_, failure) -> {
@@ -309,27 +309,27 @@ final class QemuPairOperations implements PairOperations {
      * needs an update: regardless of the protection level, its filter passes only traffic that QEMU
      * can compare between the two replicas.
      */
-    private boolean needsFilterUpdate(RunRight runRight, boolean comparedTrafficOnly) {
+    private boolean needsFilterUpdate(ReplicaId replicaId, boolean passOnlyComparedTraffic) {
         return context.replicas()
-                .find(runRight)
+                .find(replicaId)
                 .filter(Replica::isRunning)
-                .filter(_ -> !pairs.isLockstepMember(runRight))
+                .filter(_ -> !pairs.isLockstepMember(replicaId))
                 .filter(replica ->
                         !replica.taps().stream()
                                 .allMatch(tap ->
                                         context.packetFilter()
-                                                .isInstalled(tap, comparedTrafficOnly)))
+                                                .isInstalled(tap, passOnlyComparedTraffic)))
                 .isPresent();
     }
 
     @Override
-    public void onLockstepCommitted(RunRight replica, RunRight peer) {
+    public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {
         pairs.find(replica)
                 .map(PairMember::vouching)
                 .filter(vouching -> vouching.tryBeginRecordingCommit(peer))
                 .ifPresent(vouching ->
                         context.workQueue()
-                                .submitStep(
+                                .submitVoid(
                                         "record that " + replica + " is in lockstep",
                                         replica.vm(),
                                         vouching::recordCommit)
@@ -337,7 +337,7 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean isPaused(RunRight replica) {
+    public boolean isPaused(ReplicaId replica) {
         return context.replicas()
                 .find(replica)
                 .filter(localReplica -> localReplica.watchdogs().isPaused())
@@ -345,30 +345,30 @@ final class QemuPairOperations implements PairOperations {
     }
 
     @Override
-    public boolean vouchesFor(RunRight replica, RunRight peer) {
-        return !context.leases().hasEnded(replica.incarnation())
+    public boolean vouchesFor(ReplicaId replica, ReplicaId peer) {
+        return !context.leases().hasIncarnationEnded(replica.incarnation())
                 && pairs.find(replica)
                         .filter(member -> member.vouching().canVouchFor(peer))
                         .isPresent();
     }
 
     @Override
-    public void extendByPeer(RunRight replica, RunRight peer, long deadline) {
-        if (!context.leases().hasEnded(replica.incarnation())) {
+    public void onVouchedByPeer(ReplicaId replica, ReplicaId peer, long deadline) {
+        if (!context.leases().hasIncarnationEnded(replica.incarnation())) {
             pairs.find(replica)
                     .ifPresent(member -> member.vouching().onVouchedByPeer(peer, deadline));
         }
     }
 
     @Override
-    public void extendForNodeRestart(Incarnation incarnation, Duration extension) {
-        if (!context.leases().hasEnded(incarnation)) {
-            pairs.keepAlive(incarnation, extension);
+    public void keepAliveForNodeRestart(Incarnation incarnation, Duration extension) {
+        if (!context.leases().hasIncarnationEnded(incarnation)) {
+            pairs.keepAliveForRestart(incarnation, extension);
         }
     }
 
     @Override
-    public boolean isInRestartGracePeriod(RunRight replica) {
+    public boolean isInRestartGracePeriod(ReplicaId replica) {
         return pairs.find(replica).filter(PairMember::isKeptAliveForRestart).isPresent();
     }
 }

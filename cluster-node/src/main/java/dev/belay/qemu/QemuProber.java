@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import dev.belay.decision.QemuInfo;
 import dev.belay.decision.QemuVersions;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.TimeMark;
@@ -57,7 +57,7 @@ final class QemuProber {
     private record ProbeResult(
             QemuInstallation.Platform platform,
             String version,
-            String machine,
+            String machineType,
             GuestCpu cpu,
             Supplier<Optional<String>> lockstepProblem) {}
 
@@ -138,7 +138,7 @@ final class QemuProber {
         }
         return new QemuInfo(
                 result.version(),
-                result.machine(),
+                result.machineType(),
                 result.cpu().accelerator(),
                 clusterVersion.getAsInt() < CPU_DETAILS_MIN_CLUSTER_VERSION
                         ? cpu.model()
@@ -150,21 +150,21 @@ final class QemuProber {
         var settings = installation.settings();
         try {
             var version = installation.version();
-            var machine = installation.machineType(Firmware.BIOS);
+            var machineType = installation.machineType(Firmware.BIOS);
             var platform = installation.platform(build);
-            var cpu = installation.cpu();
+            var cpu = installation.guestCpu();
             log.info(
                     "Guests run with accelerator {} and CPU model {}",
                     cpu.accelerator(),
                     cpu.identity().text());
             var kvmFailure = installation.kvmFailure().filter(_ -> cpu.accelerator().equals("kvm"));
-            var selfTest = new LockstepSelfTest(settings, build, version, machine, cpu);
+            var selfTest = new LockstepSelfTest(settings, build, version, machineType, cpu);
             selfTest.start();
             lastResult =
                     new ProbeResult(
                             platform,
                             version,
-                            machine,
+                            machineType,
                             cpu,
                             () -> kvmFailure.or(selfTest::problem));
             lastFailure = Optional.empty();
@@ -215,12 +215,12 @@ final class QemuProber {
                         build,
                         installation.version(),
                         installation.machineType(Firmware.UEFI),
-                        installation.cpu(),
+                        installation.guestCpu(),
                         HostBoot.kernelVersion(),
                         () ->
                                 new LockstepTrial(
-                                        settings.withAccel(installation.cpu().accelerator()),
-                                        QemuInstallation.machineForFirmware(
+                                        settings.withAccel(installation.guestCpu().accelerator()),
+                                        QemuInstallation.machineTypeForFirmware(
                                                 settings.machine(), Firmware.UEFI)),
                         LockstepSelfTest.TIMEOUT);
         selfTest.start();
@@ -231,7 +231,7 @@ final class QemuProber {
      * Throws if the running QEMU is incompatible with the secondary's QEMU. The secondary uses the
      * current QEMU version and settings, which may have changed since the guest started.
      */
-    void requireCompatible(Replica replica, RunRight secondary, PairPurpose purpose) {
+    void requireCompatibleWithSecondary(Replica replica, ReplicaId secondary, PairPurpose purpose) {
         var consequence =
                 purpose == PairPurpose.MIGRATION
                         ? "so it cannot be live-migrated. Stop and start the VM instead."
@@ -239,17 +239,17 @@ final class QemuProber {
         var spec = replica.spec();
         var peerQemu = installations.peerQemu(secondary, spec.firmware());
         var settings = installations.forNewVm().settings();
-        var runningVersion = queryVersion(new PairQmp(replica.runRight(), replica::qmp));
-        var cpu = QemuCommand.cpuOption(settings, spec);
+        var runningVersion = queryVersion(new PairQmp(replica.replicaId(), replica::qmp));
+        var cpuOption = QemuCommand.cpuOption(settings, spec);
         boolean isCompatible =
                 purpose == PairPurpose.MIGRATION
-                        ? QemuVersions.canMigrate(runningVersion, peerQemu.version(), cpu)
+                        ? QemuVersions.canMigrate(runningVersion, peerQemu.version(), cpuOption)
                         : runningVersion.equals(peerQemu.version());
         if (!isCompatible) {
             throw new HypervisorException(
                     "%s is still running on QEMU %s but the other server has %s, %s"
                             .formatted(
-                                    replica.runRight().vm(),
+                                    replica.replicaId().vm(),
                                     runningVersion,
                                     peerQemu.version(),
                                     consequence),
@@ -257,24 +257,24 @@ final class QemuProber {
         }
         installations
                 .forNewVm()
-                .requireSameAccelerator(
-                        replica.runRight(), new PairQmp(replica.runRight(), replica::qmp));
+                .requireReportedAccelerator(
+                        replica.replicaId(), new PairQmp(replica.replicaId(), replica::qmp));
         var pid = replica.manifest().qemu().orElseThrow().program().pid();
         var commandLine = ReplicaCleaner.readArguments(Path.of("/proc/" + pid));
         if (commandLine.isEmpty()) {
             throw new HypervisorException(
                     "%s is not running on this server: process %d has exited"
-                            .formatted(replica.runRight(), pid),
+                            .formatted(replica.replicaId(), pid),
                     false);
         }
         describeMismatch(
                         commandLine,
                         QemuCommand.machineOption(settings, peerQemu.machine(), spec),
-                        cpu)
+                        cpuOption)
                 .ifPresent(mismatch -> {
                     throw new HypervisorException(
                             "%s is still running with %s %s"
-                                    .formatted(replica.runRight().vm(), mismatch, consequence),
+                                    .formatted(replica.replicaId().vm(), mismatch, consequence),
                             false);
                 });
     }
@@ -283,23 +283,23 @@ final class QemuProber {
      * Describes how the machine type or CPU on a running QEMU's command line differs from the given
      * values, or returns empty if they match.
      */
-    static Optional<String> describeMismatch(List<String> commandLine, String machine, String cpu) {
+    static Optional<String> describeMismatch(List<String> commandLine, String machineOption, String cpuOption) {
         var runningMachine = optionValue(commandLine, "-machine");
-        // Ignore the accel option, because {@link QemuInstallation#requireSameAccelerator} checks
+        // Ignore the accel option, because {@link QemuInstallation#requireReportedAccelerator} checks
         // the actual accelerator.
         if (!runningMachine
                 .replaceFirst(ACCEL_OPTION_REGEX, "")
-                .equals(machine.replaceFirst(ACCEL_OPTION_REGEX, ""))) {
+                .equals(machineOption.replaceFirst(ACCEL_OPTION_REGEX, ""))) {
             return Optional.of(
                     "machine type %s but the configuration (belay.qemu.machine) now specifies %s,"
-                            .formatted(runningMachine, machine));
+                            .formatted(runningMachine, machineOption));
         }
         var runningCpu = optionValue(commandLine, "-cpu");
-        return runningCpu.equals(cpu.isBlank() ? "" : cpu)
+        return runningCpu.equals(cpuOption.isBlank() ? "" : cpuOption)
                 ? Optional.empty()
                 : Optional.of(
                         "CPU model '%s' but belay.qemu.cpu is now '%s',"
-                                .formatted(runningCpu, cpu));
+                                .formatted(runningCpu, cpuOption));
     }
 
     /** Returns the option's value, or an empty string if the option is absent. */

@@ -4,7 +4,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.DiskJob;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
@@ -65,17 +65,17 @@ final class QemuReplicas implements Replicas {
 
     @Override
     public CompletionStage<ReplicaStatus> start(
-            RunRight runRight, VmSpec spec, DiskHistory history) {
+            ReplicaId replicaId, VmSpec spec, DiskHistory history) {
         return launcher.submit(
-                "start " + runRight,
-                runRight,
+                "start " + replicaId,
+                replicaId,
                 attempt ->
                         launcher.start(
                                         attempt,
                                         context.images().paths().resolve(spec),
                                         context.tapNames().taps(spec),
                                         context.installations()::forNewVm,
-                                        startSequence -> startSequence.run(history))
+                                        startSequence -> startSequence.runStandalone(history))
                                 .status());
     }
 
@@ -106,11 +106,11 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
-    public CompletionStage<Void> moveDisksAside() {
+    public CompletionStage<Void> archivePreviousClusterDisks() {
         return VmWorkQueue.runInBackground(
                 "set aside the disks of a previous cluster",
                 () -> {
-                    context.diskCopies().setAllAside();
+                    context.diskCopies().moveAllAside();
                     context.images().archivePreviousClusterImages();
                     return VmWorkQueue.voidResult();
                 });
@@ -127,7 +127,7 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
-    public CompletionStage<Void> preserveDiskCopies() {
+    public CompletionStage<Void> flushDiskCopies() {
         return VmWorkQueue.runInBackground(
                 "flush the disk copies",
                 () -> {
@@ -149,38 +149,38 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
-    public Optional<String> guestProblem(RunRight replica) {
-        return context.replicas().find(replica).flatMap(Replica::problem);
+    public Optional<String> guestProblem(ReplicaId replicaId) {
+        return context.replicas().find(replicaId).flatMap(Replica::problem);
     }
 
     @Override
-    public void insertIsos(RunRight runRight, List<CdromSpec> cdroms) {
+    public void insertIsos(ReplicaId replicaId, List<CdromSpec> cdroms) {
         context.replicas()
-                .find(runRight)
+                .find(replicaId)
                 .filter(Replica::hasActiveGuest)
-                .filter(_ -> !pairs.isLockstepMember(runRight))
+                .filter(_ -> !pairs.isLockstepMember(replicaId))
                 .ifPresent(replica ->
-                        replica.media().reconcile(context.images().paths().resolve(cdroms)));
+                        replica.cdDrives().reconcile(context.images().paths().resolve(cdroms)));
     }
 
     @Override
-    public CompletionStage<Void> growDisks(RunRight runRight, List<DiskSpec> disks) {
+    public CompletionStage<Void> growDisks(ReplicaId replicaId, List<DiskSpec> disks) {
         // A resize must not overlap with a backup, because it replaces the QEMU block nodes to
         // which the backup's snapshot is attached.
-        if (!context.vmsInBackupOrResize().add(runRight.vm())) {
+        if (!context.vmsInBackupOrResize().add(replicaId.vm())) {
             return CompletableFuture.failedFuture(
                     new HypervisorException("A backup or resize is in progress.", false));
         }
         return context.workQueue()
-                .submitStep(
-                        "resize the disks of " + runRight,
-                        runRight.vm(),
+                .submitVoid(
+                        "resize the disks of " + replicaId,
+                        replicaId.vm(),
                         () -> {
                             var replica =
                                     context.replicas()
-                                            .find(runRight)
+                                            .find(replicaId)
                                             .filter(Replica::hasActiveGuest)
-                                            .filter(_ -> !pairs.isLockstepMember(runRight))
+                                            .filter(_ -> !pairs.isLockstepMember(replicaId))
                                             .orElseThrow(() ->
                                                     new HypervisorException(
                                                             "The VM does not run here alone.",
@@ -196,7 +196,7 @@ final class QemuReplicas implements Replicas {
                                 throw e;
                             }
                         })
-                .whenComplete((_, _) -> context.vmsInBackupOrResize().remove(runRight.vm()));
+                .whenComplete((_, _) -> context.vmsInBackupOrResize().remove(replicaId.vm()));
     }
 
     @Override
@@ -208,20 +208,20 @@ final class QemuReplicas implements Replicas {
     }
 
     @Override
-    public void cancelCopy(RunRight runRight) {
-        launcher.cancelDiskCopy(runRight);
+    public void cancelDiskCopy(ReplicaId replicaId) {
+        launcher.cancelDiskCopy(replicaId);
     }
 
     @Override
     public void extendDeadline(Incarnation incarnation, long deadline) {
-        if (!context.leases().grant(incarnation, deadline)) {
+        if (!context.leases().recordGrant(incarnation, deadline)) {
             return;
         }
         reattacher.extendDeadlines(incarnation, deadline);
         var taps = new ArrayList<String>();
         for (var replica : context.replicas().all()) {
-            if (replica.runRight().incarnation().equals(incarnation)) {
-                replica.watchdogs().onLeaseGranted(deadline, () -> onResuming(replica));
+            if (replica.replicaId().incarnation().equals(incarnation)) {
+                replica.watchdogs().onLeaseGranted(deadline, () -> onResumeAfterLeaseExpiry(replica));
                 if (replica.isRunning()) {
                     taps.addAll(replica.taps());
                 }
@@ -235,16 +235,16 @@ final class QemuReplicas implements Replicas {
         context.leases().invalidateAll();
         var runningReplicas = context.replicas().all().stream().filter(Replica::isRunning).toList();
         context.packetFilter()
-                .closeUntilGrant(
+                .closeUntilLeaseGranted(
                         runningReplicas.stream()
                                 .flatMap(replica -> replica.taps().stream())
                                 .toList());
         runningReplicas.forEach(replica -> replica.watchdogs().pause());
     }
 
-    private void onResuming(Replica replica) {
-        pairs.find(replica.runRight())
-                .ifPresent(member -> member.peerLoss().onResumeAfterLeaseExpiry());
+    private void onResumeAfterLeaseExpiry(Replica replica) {
+        pairs.find(replica.replicaId())
+                .ifPresent(member -> member.peerLossHandler().onResumeAfterLeaseExpiry());
     }
 
     /** Applies the current lease again, so that it also covers newly discovered replicas. */

@@ -6,7 +6,7 @@ import dev.belay.decision.backup.BackupJob;
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.placement.StartReadiness;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.AdoptedDomain;
@@ -22,7 +22,7 @@ import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
@@ -55,11 +55,11 @@ final class QemuServerInspector implements ServerInspector {
     private final DiskCopyInventory inventory;
     private final PairRegistry pairs;
     private final PairSyncManager syncManager;
-    private final ReplicaLauncher launcher;
-    private final CompletableFuture<List<String>> initialProblems = new CompletableFuture<>();
+    private final ReplicaLauncher replicaLauncher;
+    private final CompletableFuture<List<String>> initialInstallationProblems = new CompletableFuture<>();
 
     private final BackupLauncher backupLauncher;
-    private final DiskVerificationRunner verifications;
+    private final DiskVerificationRunner verificationRunner;
 
     private final LoadHistory loadHistory = new LoadHistory();
     private final AtomicBoolean installationCheckStarted = new AtomicBoolean();
@@ -69,8 +69,8 @@ final class QemuServerInspector implements ServerInspector {
             QemuProber prober,
             PairRegistry pairs,
             PairSyncManager syncManager,
-            ReplicaLauncher launcher) {
-        this.launcher = launcher;
+            ReplicaLauncher replicaLauncher) {
+        this.replicaLauncher = replicaLauncher;
         this.context = context;
         this.prober = prober;
         this.specCheckCache = new SpecCheckCache(context.specCheck()::problems, System::nanoTime);
@@ -78,7 +78,7 @@ final class QemuServerInspector implements ServerInspector {
         this.pairs = pairs;
         this.backupLauncher = new BackupLauncher(context, pairs);
         this.syncManager = syncManager;
-        this.verifications = new DiskVerificationRunner(context, pairs);
+        this.verificationRunner = new DiskVerificationRunner(context, pairs);
     }
 
     /**
@@ -89,7 +89,7 @@ final class QemuServerInspector implements ServerInspector {
      * reattaching to the running VMs, and their lease could expire in the meantime.
      */
     @Override
-    public List<String> problems() {
+    public List<String> installationProblems() {
         if (installationCheckStarted.compareAndSet(false, true)) {
             // Test confinement now, so that the first failover does not have to wait for the test.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
@@ -97,21 +97,21 @@ final class QemuServerInspector implements ServerInspector {
                             "check the installation", context.configuredInstallation()::problems)
                     .whenComplete((problems, failure) -> {
                         if (failure == null) {
-                            initialProblems.complete(problems);
+                            initialInstallationProblems.complete(problems);
                         } else {
-                            initialProblems.completeExceptionally(failure);
+                            initialInstallationProblems.completeExceptionally(failure);
                         }
                     });
         }
-        return Await.result(initialProblems);
+        return Await.result(initialInstallationProblems);
     }
 
     /**
-     * Returns empty until {@link #problems} has been called, so that probing QEMU cannot delay node
+     * Returns empty until {@link #installationProblems} has been called, so that probing QEMU cannot delay node
      * startup.
      */
     @Override
-    public Optional<QemuInfo> qemu() {
+    public Optional<QemuInfo> qemuInfo() {
         return installationCheckStarted.get() ? prober.currentInfo() : Optional.empty();
     }
 
@@ -144,9 +144,9 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     private EligibilityReport checkEligibility(VmSpec spec) {
-        var missingPrerequisites = missingPrerequisites();
-        if (!missingPrerequisites.isEmpty()) {
-            return new EligibilityReport(missingPrerequisites, List.of(), Map.of());
+        var installationProblems = currentInstallationProblems();
+        if (!installationProblems.isEmpty()) {
+            return new EligibilityReport(installationProblems, List.of(), Map.of());
         }
         var result = context.specCheck().checkNewOrChanged(spec);
         var warnings = new ArrayList<>(result.warnings());
@@ -165,9 +165,9 @@ final class QemuServerInspector implements ServerInspector {
         return VmWorkQueue.runInBackground(
                 "check " + spec.name() + " again",
                 () -> {
-                    var missingPrerequisites = missingPrerequisites();
-                    if (!missingPrerequisites.isEmpty()) {
-                        return missingPrerequisites;
+                    var installationProblems = currentInstallationProblems();
+                    if (!installationProblems.isEmpty()) {
+                        return installationProblems;
                     }
                     // Trigger the lockstep self-test now, so that its result is ready when the VM
                     // needs a secondary.
@@ -204,8 +204,8 @@ final class QemuServerInspector implements ServerInspector {
      * Repeats the installation check if the first check found problems or an executable is missing
      * now. Packages may have been installed or removed in the meantime.
      */
-    private List<String> missingPrerequisites() {
-        return problems().isEmpty() && context.configuredInstallation().hasAllExecutables()
+    private List<String> currentInstallationProblems() {
+        return installationProblems().isEmpty() && context.configuredInstallation().hasAllExecutables()
                 ? List.of()
                 : context.configuredInstallation().problems();
     }
@@ -216,9 +216,9 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     @Override
-    public CompletionStage<Void> remove(DiskFile file) {
+    public CompletionStage<Void> deleteDiskFile(DiskFile file) {
         return context.workQueue()
-                .submitStep(
+                .submitVoid(
                         "remove " + file.path(),
                         file.vm(),
                         () -> {
@@ -233,7 +233,7 @@ final class QemuServerInspector implements ServerInspector {
     private boolean isInUse(DiskFile file) {
         return context.replicas().all().stream()
                 .filter(Replica::isRunningOrExitUnreported)
-                .filter(replica -> replica.runRight().vm().equals(file.vm()))
+                .filter(replica -> replica.replicaId().vm().equals(file.vm()))
                 .flatMap(replica -> replica.spec().disks().stream())
                 .anyMatch(disk -> disk.name().equals(file.disk()));
     }
@@ -246,7 +246,7 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     @Override
-    public CompletionStage<GuestChannel> open(VmName vm, GuestEndpoint endpoint) {
+    public CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint) {
         return VmWorkQueue.runInBackground(
                 "open the %s of %s".formatted(endpoint.displayName(), vm),
                 () ->
@@ -260,7 +260,7 @@ final class QemuServerInspector implements ServerInspector {
 
     private Optional<Replica> findActiveReplica(VmName vm) {
         return context.replicas().all().stream()
-                .filter(replica -> replica.runRight().vm().equals(vm))
+                .filter(replica -> replica.replicaId().vm().equals(vm))
                 .filter(Replica::hasActiveGuest)
                 .findFirst();
     }
@@ -271,7 +271,7 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     @Override
-    public CompletionStage<GuestChannel> backUp(BackupJob job) {
+    public CompletionStage<DataChannel> backUp(BackupJob job) {
         return backupLauncher.start(job);
     }
 
@@ -287,25 +287,25 @@ final class QemuServerInspector implements ServerInspector {
 
     @Override
     public Map<VmName, TransferProgress> transfers() {
-        var transfers = new HashMap<>(launcher.transfers());
+        var transfers = new HashMap<>(replicaLauncher.transfers());
         transfers.putAll(syncManager.transfers());
         return transfers;
     }
 
     @Override
     public List<Concern> concerns(ServerName self) {
-        var concerns = new ArrayList<>(verifications.concerns());
-        loadHistory.lowDiskSpaceConcern(self).ifPresent(concerns::add);
+        var concerns = new ArrayList<>(verificationRunner.diskMismatchConcerns());
+        loadHistory.lowDiskSpaceWarning(self).ifPresent(concerns::add);
         return concerns;
     }
 
     @Override
-    public CompletionStage<GuestChannel> verify(RunRight replica, boolean repair) {
+    public CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replicaId, boolean repair) {
         return context.workQueue()
                 .submit(
-                        "verify " + replica,
-                        replica.vm(),
-                        () -> verifications.start(replica, repair));
+                        "verify " + replicaId,
+                        replicaId.vm(),
+                        () -> verificationRunner.start(replicaId, repair));
     }
 
     @Override

@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.disk.DiskFiles;
@@ -31,17 +31,17 @@ import java.util.function.Supplier;
  */
 final class ReplicaLauncher {
     /** A cancelable attempt to start a replica. */
-    static final class Attempt {
-        private final RunRight runRight;
+    static final class StartAttempt {
+        private final ReplicaId replicaId;
         private volatile boolean aborted;
         private volatile boolean isDiskCopyCanceled;
-        private volatile Optional<StartupCopyTracker> copyTracker = Optional.empty();
+        private volatile Optional<QueuedCopyTracker> copyTracker = Optional.empty();
 
-        private Attempt(RunRight runRight) {
-            this.runRight = runRight;
+        private StartAttempt(ReplicaId replicaId) {
+            this.replicaId = replicaId;
         }
 
-        private void throwIfDiskCopyCanceled() {
+        private void throwIfAbortedOrCopyCanceled() {
             if (isDiskCopyCanceled) {
                 aborted = true;
             }
@@ -51,13 +51,13 @@ final class ReplicaLauncher {
         private void throwIfAborted() {
             if (aborted) {
                 throw new HypervisorException(
-                        "The start of " + runRight + " was canceled by a stop request.", false);
+                        "The start of " + replicaId + " was canceled by a stop request.", false);
             }
         }
     }
 
     interface StartTask<T> {
-        T run(Attempt attempt) throws IOException;
+        T run(StartAttempt attempt) throws IOException;
     }
 
     /** The startup sequence for one kind of replica. */
@@ -68,7 +68,7 @@ final class ReplicaLauncher {
     private final HypervisorContext context;
     private final ReplicaTerminator terminator;
     private final Consumer<ReplicaEvent> listener;
-    private final Set<Attempt> attempts = ConcurrentHashMap.newKeySet();
+    private final Set<StartAttempt> attempts = ConcurrentHashMap.newKeySet();
 
     ReplicaLauncher(
             HypervisorContext context,
@@ -79,11 +79,11 @@ final class ReplicaLauncher {
         this.listener = listener;
     }
 
-    <T> CompletionStage<T> submit(String description, RunRight runRight, StartTask<T> task) {
-        var attempt = new Attempt(runRight);
+    <T> CompletionStage<T> submit(String description, ReplicaId replicaId, StartTask<T> task) {
+        var attempt = new StartAttempt(replicaId);
         attempts.add(attempt);
         var result =
-                context.workQueue().submit(description, runRight.vm(), () -> task.run(attempt));
+                context.workQueue().submit(description, replicaId.vm(), () -> task.run(attempt));
         result.whenComplete((_, _) -> attempts.remove(attempt));
         return result;
     }
@@ -95,15 +95,15 @@ final class ReplicaLauncher {
     void abort(VmName vm, Epoch maxEpoch) {
         attempts.stream()
                 .filter(attempt ->
-                        attempt.runRight.vm().equals(vm)
-                                && !attempt.runRight.epoch().isAfter(maxEpoch))
+                        attempt.replicaId.vm().equals(vm)
+                                && !attempt.replicaId.epoch().isAfter(maxEpoch))
                 .forEach(attempt -> attempt.aborted = true);
     }
 
     /** Aborts the start attempt only if it has to copy a disk. Thread-safe. */
-    void cancelDiskCopy(RunRight runRight) {
+    void cancelDiskCopy(ReplicaId replicaId) {
         attempts.stream()
-                .filter(attempt -> attempt.runRight.equals(runRight))
+                .filter(attempt -> attempt.replicaId.equals(replicaId))
                 .forEach(attempt -> attempt.isDiskCopyCanceled = true);
     }
 
@@ -112,8 +112,8 @@ final class ReplicaLauncher {
         var transfers = new HashMap<VmName, TransferProgress>();
         for (var attempt : attempts) {
             attempt.copyTracker
-                    .flatMap(StartupCopyTracker::progress)
-                    .ifPresent(transfer -> transfers.put(attempt.runRight.vm(), transfer));
+                    .flatMap(QueuedCopyTracker::progress)
+                    .ifPresent(transfer -> transfers.put(attempt.replicaId.vm(), transfer));
         }
         return transfers;
     }
@@ -129,53 +129,53 @@ final class ReplicaLauncher {
      * @param installationSupplier called only if the replica has to be started
      */
     Replica start(
-            Attempt attempt,
+            StartAttempt attempt,
             VmSpec spec,
-            List<String> taps,
+            List<String> tapDevices,
             Supplier<QemuInstallation> installationSupplier,
             StartSteps steps)
             throws IOException {
-        var runRight = attempt.runRight;
+        var replicaId = attempt.replicaId;
         attempt.throwIfAborted();
-        var existing = context.replicas().find(runRight).filter(Replica::isRunning);
+        var existing = context.replicas().find(replicaId).filter(Replica::isRunning);
         if (existing.isPresent()) {
             return existing.get();
         }
-        var specErrors = SpecCheck.validate(spec);
+        var specProblems = SpecCheck.validate(spec);
         if (spec.runsOnXen() != XenHost.isDom0()) {
             throw new HypervisorException(DomainCheck.problems(spec).getFirst(), true)
                     .withGuestNeverRan();
         }
-        if (!specErrors.isEmpty()) {
-            throw new HypervisorException(String.join(" ", specErrors), false).withGuestNeverRan();
+        if (!specProblems.isEmpty()) {
+            throw new HypervisorException(String.join(" ", specProblems), false).withGuestNeverRan();
         }
         try {
-            context.leases().requireValid(runRight);
+            context.leases().requireValidDeadline(replicaId);
         } catch (HypervisorException e) {
             throw e.withGuestNeverRan();
         }
         var settings = context.settings();
-        for (var files : ReplicaFiles.listForVm(settings.runDir(), runRight.vm())) {
-            if (files.epoch().isAfter(runRight.epoch())) {
+        for (var files : ReplicaFiles.listForVm(settings.runDir(), replicaId.vm())) {
+            if (files.epoch().isAfter(replicaId.epoch())) {
                 throw new HypervisorException(
                         "The start of "
-                                + runRight
+                                + replicaId
                                 + " was superseded: this server already has the newer epoch "
                                 + files.epoch()
                                 + ".",
                         false);
             }
-            terminator.terminate(files, StopMode.KILL, taps);
+            terminator.terminate(files, StopMode.KILL, tapDevices);
         }
         var installation = installationSupplier.get();
-        var files = ReplicaFiles.of(settings.runDir(), runRight.vm(), runRight.epoch());
+        var files = ReplicaFiles.of(settings.runDir(), replicaId.vm(), replicaId.epoch());
         var replica =
                 new Replica(
                         Manifest.starting(
-                                runRight,
+                                replicaId,
                                 spec,
-                                taps,
-                                new DiskFiles(settings).ephemeralOverlays(spec, runRight.epoch())),
+                                tapDevices,
+                                new DiskFiles(settings).ephemeralOverlays(spec, replicaId.epoch())),
                         files,
                         context.cleaner(),
                         listener);
@@ -191,10 +191,10 @@ final class ReplicaLauncher {
     }
 
     ReplicaStartSequence newStartSequence(
-            Replica replica, Attempt attempt, QemuInstallation installation) {
+            Replica replica, StartAttempt attempt, QemuInstallation installation) {
         var copyTracker =
-                new StartupCopyTracker(
-                        context.bulkQueue(), replica.spec(), attempt::throwIfDiskCopyCanceled);
+                new QueuedCopyTracker(
+                        context.bulkQueue(), replica.spec(), attempt::throwIfAbortedOrCopyCanceled);
         attempt.copyTracker = Optional.of(copyTracker);
         return new ReplicaStartSequence(
                 installation,
@@ -203,7 +203,7 @@ final class ReplicaLauncher {
                 context.packetFilter(),
                 context.cleaner(),
                 replica,
-                () -> context.leases().requireValid(replica.runRight()),
+                () -> context.leases().requireValidDeadline(replica.replicaId()),
                 attempt::throwIfAborted,
                 copyTracker);
     }

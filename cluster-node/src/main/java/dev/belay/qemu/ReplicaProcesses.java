@@ -66,7 +66,7 @@ record ReplicaProcesses(
      */
     private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch)
             throws IOException {
-        replica.watchdogs().setStartingRole(Optional.of(role));
+        replica.watchdogs().setStartingProcess(Optional.of(role));
         try {
             var process = launch.get();
             replica.saveManifest(
@@ -76,7 +76,7 @@ record ReplicaProcesses(
                         case TPM -> replica.manifest().withTpm(process);
                     });
         } finally {
-            replica.watchdogs().setStartingRole(Optional.empty());
+            replica.watchdogs().setStartingProcess(Optional.empty());
         }
     }
 
@@ -108,7 +108,7 @@ record ReplicaProcesses(
         }
     }
 
-    QmpClient connect(String programName, Role role, QmpConnector connector) {
+    QmpClient connectQmp(String programName, Role role, QmpConnector connector) {
         awaitSocket(programName, role, replica.files().qmpSocket(role));
         try {
             return connector.connect(settings.timeout());

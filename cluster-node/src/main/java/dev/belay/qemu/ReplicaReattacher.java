@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.qemu.backup.Backup;
 import dev.belay.qemu.network.Ipv6Rule;
@@ -80,7 +80,7 @@ final class ReplicaReattacher {
      * Forwards a lease renewal to the replicas' watchdogs while {@link #reattachAll} is running.
      */
     void extendDeadlines(Incarnation incarnation, long deadline) {
-        discoveredWatchdogs.forEach(watchdogs -> watchdogs.extend(incarnation, deadline));
+        discoveredWatchdogs.forEach(watchdogs -> watchdogs.extendDeadline(incarnation, deadline));
     }
 
     /**
@@ -88,9 +88,9 @@ final class ReplicaReattacher {
      * any QEMU is contacted, so one hung replica cannot make the others miss their deadlines.
      */
     List<ReplicaStatus> reattachAll() {
-        var directories = ReplicaFiles.listAll(context.settings().runDir());
+        var allReplicaFiles = ReplicaFiles.listAll(context.settings().runDir());
         discoveredWatchdogs =
-                directories.stream()
+                allReplicaFiles.stream()
                         .flatMap(files -> DiscoveredWatchdogs.of(files).stream())
                         .toList();
         try {
@@ -99,15 +99,15 @@ final class ReplicaReattacher {
                     .distinct()
                     .forEach(reapplyLease);
             log.info("instances to reattach: {}", discoveredWatchdogs.size());
-            return reattachAll(directories);
+            return reattachAll(allReplicaFiles);
         } finally {
             discoveredWatchdogs = List.of();
         }
     }
 
-    private List<ReplicaStatus> reattachAll(List<ReplicaFiles> directories) {
+    private List<ReplicaStatus> reattachAll(List<ReplicaFiles> allReplicaFiles) {
         var statuses = new ArrayList<CompletionStage<Optional<ReplicaStatus>>>();
-        for (var files : directories) {
+        for (var files : allReplicaFiles) {
             var liveStatus =
                     readManifest(files).flatMap(manifest -> reattachIfAlive(files, manifest));
             statuses.add(
@@ -124,7 +124,7 @@ final class ReplicaReattacher {
 
     /** Reattaches to the replica and returns its status, or returns empty if it is not running. */
     private Optional<ReplicaStatus> reattachIfAlive(ReplicaFiles files, Manifest manifest) {
-        var registered = context.replicas().find(manifest.runRight());
+        var registered = context.replicas().find(manifest.replicaId());
         if (registered.isPresent()) {
             return registered.map(Replica::status);
         }
@@ -141,25 +141,25 @@ final class ReplicaReattacher {
         var lockstepPrimary =
                 member.filter(pairMember ->
                         !pairMember.state().isSecondary()
-                                && pairMember.state().address().purpose() == PairPurpose.LOCKSTEP);
+                                && pairMember.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP);
         restoreIpv6Rules(replica, lockstepPrimary.isPresent());
-        reapplyLease.accept(replica.runRight().incarnation());
-        log.info("{} is still running; reattaching", replica.runRight());
+        reapplyLease.accept(replica.replicaId().incarnation());
+        log.info("{} is still running; reattaching", replica.replicaId());
         Thread.ofVirtual()
-                .name("adopt " + replica.runRight())
+                .name("adopt " + replica.replicaId())
                 .start(() -> {
                     replica.connections().reattach(REATTACH_TIMEOUT);
                     member.filter(pairMember ->
                                     pairMember.state().stage() == PairState.Stage.RAISING)
-                            .ifPresent(this::abortSync);
+                            .ifPresent(this::rollBackInterruptedSync);
                     lockstepPrimary
-                            .filter(pairMember -> pairMember.state().isJoined())
+                            .filter(pairMember -> pairMember.state().hasCompletedSync())
                             .ifPresent(this::resumeHoldingIpv6);
-                    member.filter(PairMember::isBorrowing).ifPresent(this::resumeOnMirrorDisks);
+                    member.filter(PairMember::isBorrowingMirrorDisks).ifPresent(this::resumeOnMirrorDisks);
                     // Any backup in progress lost its client when the earlier node process exited.
                     Backup.removeStaleSnapshot(
                             replica,
-                            () -> context.vmsInBackupOrResize().contains(replica.runRight().vm()));
+                            () -> context.vmsInBackupOrResize().contains(replica.replicaId().vm()));
                 });
         return Optional.of(replica.status());
     }
@@ -172,7 +172,7 @@ final class ReplicaReattacher {
         for (int i = 0; i < replica.taps().size(); i++) {
             var rule = Ipv6Rule.forStandaloneGuest(replica.spec().nics().get(i));
             context.packetFilter()
-                    .setIpv6(
+                    .setIpv6Rule(
                             replica.taps().get(i),
                             isLockstepPrimary && rule == Ipv6Rule.PASS ? Ipv6Rule.HOLD : rule);
         }
@@ -186,10 +186,10 @@ final class ReplicaReattacher {
         var replica = member.replica();
         do {
             try {
-                member.heldIpv6().start();
+                member.ipv6HoldFilter().start();
                 return;
             } catch (IOException | RuntimeException e) {
-                log.warn("{}: IPv6 is blocked; retrying: {}", replica.runRight(), e.toString());
+                log.warn("{}: IPv6 is blocked; retrying: {}", replica.replicaId(), e.toString());
             }
         } while (Await.sleepMillis(REATTACH_TIMEOUT.toMillis())
                 && replica.isRunning()
@@ -209,7 +209,7 @@ final class ReplicaReattacher {
                     ? manifest.storage()
                     : manifest.mainProcess();
         } catch (IOException e) {
-            log.warn("{}: cannot read the replication state", manifest.runRight(), e);
+            log.warn("{}: cannot read the replication state", manifest.replicaId(), e);
             return manifest.mainProcess();
         }
     }
@@ -222,7 +222,7 @@ final class ReplicaReattacher {
             context.packetFilter().mute(replica.taps());
             log.error(
                     "{}: cannot read the replication state, so its network output is blocked. Stop and start the VM.",
-                    replica.runRight(),
+                    replica.replicaId(),
                     e);
             return Optional.empty();
         }
@@ -235,25 +235,25 @@ final class ReplicaReattacher {
     private void resumeOnMirrorDisks(PairMember member) {
         try {
             context.workQueue()
-                    .runStepExclusively(member.replica().runRight().vm(), member::borrowDisks);
+                    .runVoidExclusively(member.replica().replicaId().vm(), member::borrowDisks);
         } catch (IOException | RuntimeException e) {
             log.warn(
                     "{} could not resume on the other server's disks",
-                    member.replica().runRight(),
+                    member.replica().replicaId(),
                     e);
         }
     }
 
-    private void abortSync(PairMember member) {
+    private void rollBackInterruptedSync(PairMember member) {
         try {
             context.workQueue()
-                    .runStepExclusively(
-                            member.replica().runRight().vm(),
+                    .runVoidExclusively(
+                            member.replica().replicaId().vm(),
                             () -> syncManager.rollBackIfCurrent(member));
         } catch (IOException | RuntimeException e) {
             log.error(
                     "{}: could not roll back an interrupted sync; will retry when ordered to run standalone",
-                    member.replica().runRight(),
+                    member.replica().replicaId(),
                     e);
         }
     }
@@ -275,31 +275,31 @@ final class ReplicaReattacher {
                     files.epoch(),
                     reason,
                     CLEANUP_RETRY_INTERVAL.toSeconds());
-            var savedRunRight = readManifest(files).map(Manifest::runRight);
-            var status = savedRunRight.map(runRight -> new ReplicaStatus(runRight, true, reason));
+            var savedReplicaId = readManifest(files).map(Manifest::replicaId);
+            var status = savedReplicaId.map(replicaId -> new ReplicaStatus(replicaId, true, reason));
             if (status.isPresent() && pendingCleanups.put(files, status.get()) == null) {
                 Thread.ofVirtual()
                         .name("bury-" + files.vm())
-                        .start(() -> retryCleanup(files, savedRunRight.get()));
+                        .start(() -> retryCleanup(files, savedReplicaId.get()));
             }
             return status;
         }
     }
 
-    private void retryCleanup(ReplicaFiles files, RunRight runRight) {
+    private void retryCleanup(ReplicaFiles files, ReplicaId replicaId) {
         while (Await.sleepMillis(CLEANUP_RETRY_INTERVAL.toMillis())) {
             try {
                 var status = context.workQueue().runExclusively(files.vm(), () -> cleanUp(files));
                 pendingCleanups.remove(files);
                 listener.accept(
                         new ReplicaEvent.Exited(
-                                runRight,
+                                replicaId,
                                 Cause.DIED,
                                 status.map(ReplicaStatus::detail)
                                         .orElse("the instance was cleaned up")));
                 return;
             } catch (IOException | RuntimeException e) {
-                log.debug("{}: cleanup failed again", runRight, e);
+                log.debug("{}: cleanup failed again", replicaId, e);
             }
         }
     }
@@ -313,14 +313,14 @@ final class ReplicaReattacher {
             return Optional.empty();
         }
         return Optional.of(
-                cleanUp(new Replica(manifest.get(), files, context.cleaner(), listener)));
+                cleanUpAndRecordExit(new Replica(manifest.get(), files, context.cleaner(), listener)));
     }
 
     /**
      * Records the exit of a replica. Either the replica terminated while the node process was down,
      * or its startup was interrupted.
      */
-    private ReplicaStatus cleanUp(Replica replica) throws IOException {
+    private ReplicaStatus cleanUpAndRecordExit(Replica replica) throws IOException {
         var files = replica.files();
         var manifest = replica.manifest();
         if (manifest.phase() != Phase.ENDED) {
@@ -336,7 +336,7 @@ final class ReplicaReattacher {
             // then died.
             context.cleaner().removeTaps(manifest);
         }
-        return new ReplicaStatus(manifest.runRight(), false, manifest.exitReason().orElse("ended"));
+        return new ReplicaStatus(manifest.replicaId(), false, manifest.exitReason().orElse("ended"));
     }
 
     private static String describeExit(ReplicaFiles files, Manifest manifest) {

@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -14,8 +14,8 @@ import java.util.concurrent.ConcurrentHashMap;
 /** Holds the replicas (VM processes) that this node process has started or reattached to. */
 final class ReplicaRegistry {
     private record Key(VmName vm, Epoch epoch) {
-        static Key of(RunRight runRight) {
-            return new Key(runRight.vm(), runRight.epoch());
+        static Key of(ReplicaId replicaId) {
+            return new Key(replicaId.vm(), replicaId.epoch());
         }
     }
 
@@ -25,8 +25,8 @@ final class ReplicaRegistry {
         return replicas.values();
     }
 
-    Optional<Replica> find(RunRight runRight) {
-        return Optional.ofNullable(replicas.get(Key.of(runRight)));
+    Optional<Replica> find(ReplicaId replicaId) {
+        return Optional.ofNullable(replicas.get(Key.of(replicaId)));
     }
 
     Optional<Replica> find(VmName vm, Epoch epoch) {
@@ -37,21 +37,21 @@ final class ReplicaRegistry {
         return Optional.ofNullable(replicas.get(new Key(files.vm(), files.epoch())));
     }
 
-    Replica requireRunning(RunRight runRight) {
-        return find(runRight)
-                .filter(replica -> replica.runRight().equals(runRight) && replica.isRunning())
+    Replica requireRunning(ReplicaId replicaId) {
+        return find(replicaId)
+                .filter(replica -> replica.replicaId().equals(replicaId) && replica.isRunning())
                 .orElseThrow(() ->
                         new HypervisorException(
-                                runRight + " is not running on this server.", false));
+                                replicaId + " is not running on this server.", false));
     }
 
     void add(Replica replica) {
-        replicas.put(Key.of(replica.runRight()), replica);
+        replicas.put(Key.of(replica.replicaId()), replica);
     }
 
     /** Removes the replica, unless another replica with the same VM and epoch has replaced it. */
     void remove(Replica replica) {
-        replicas.remove(Key.of(replica.runRight()), replica);
+        replicas.remove(Key.of(replica.replicaId()), replica);
     }
 
     void clear() {

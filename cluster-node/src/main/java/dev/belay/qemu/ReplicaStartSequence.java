@@ -4,7 +4,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
@@ -31,7 +31,7 @@ import dev.belay.qemu.replica.StorageDaemon;
 import dev.belay.qemu.replica.TpmEmulator;
 import dev.belay.qemu.replica.XenGuest;
 import dev.belay.qemu.replication.FlushCounter;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.UnflushedOverlays;
@@ -78,9 +78,9 @@ final class ReplicaStartSequence {
     private final LongSupplier leaseDeadline;
 
     private final Runnable abortCheck;
-    private final DiskFiles disks;
-    private final StartupCopyTracker copyTracker;
-    private final ReplicaAccess access;
+    private final DiskFiles diskFiles;
+    private final QueuedCopyTracker copyTracker;
+    private final ReplicaAccess fileAccess;
     private final ReplicaProcesses processes;
     private final Confinement confinement;
     private final int clusterVersion;
@@ -109,7 +109,7 @@ final class ReplicaStartSequence {
             Replica replica,
             LongSupplier leaseDeadline,
             Runnable abortCheck,
-            StartupCopyTracker copyTracker) {
+            QueuedCopyTracker copyTracker) {
         this.copyTracker = copyTracker;
         this.settings = installation.settings();
         this.installation = installation;
@@ -118,8 +118,8 @@ final class ReplicaStartSequence {
         this.replica = replica;
         this.leaseDeadline = leaseDeadline;
         this.abortCheck = abortCheck;
-        this.disks = new DiskFiles(settings);
-        this.access = new ReplicaAccess(settings, replica);
+        this.diskFiles = new DiskFiles(settings);
+        this.fileAccess = new ReplicaAccess(settings, replica);
         this.confinement = confinement;
         this.processes = new ReplicaProcesses(settings, replica, leaseDeadline, abortCheck);
         this.clusterVersion = clusterVersion;
@@ -128,18 +128,18 @@ final class ReplicaStartSequence {
     /**
      * Starts a standalone VM and returns once the guest's CPUs are running. Cleans up on failure.
      */
-    void run(DiskHistory history) throws IOException {
+    void runStandalone(DiskHistory history) throws IOException {
         runWithRollback(
                 replica.spec().runsOnXen()
                         ? () -> startOnXen(history)
-                        : () -> startStandalone(history));
+                        : () -> startOnQemu(history));
     }
 
     /**
      * Starts a lockstep secondary, disk mirror or migration target. Returns once it is listening
      * for the primary. Cleans up on failure.
      */
-    void runAsSecondary(PairPurpose purpose, RunRight primary, DiskHistory history)
+    void runAsSecondary(PairPurpose purpose, ReplicaId primary, DiskHistory history)
             throws IOException {
         runWithRollback(() -> {
             switch (purpose) {
@@ -171,9 +171,9 @@ final class ReplicaStartSequence {
         if (cause instanceof HypervisorException hypervisorError) {
             return hypervisorError.withGuestNeverRan();
         }
-        log.warn("{} failed to start", replica.runRight(), cause);
+        log.warn("{} failed to start", replica.replicaId(), cause);
         return new HypervisorException(
-                        "Could not start " + replica.runRight() + ": " + describe(cause), true)
+                        "Could not start " + replica.replicaId() + ": " + describe(cause), true)
                 .withGuestNeverRan();
     }
 
@@ -183,8 +183,8 @@ final class ReplicaStartSequence {
                 : cause.toString();
     }
 
-    private void startStandalone(DiskHistory history) throws IOException {
-        var runRight = replica.runRight();
+    private void startOnQemu(DiskHistory history) throws IOException {
+        var replicaId = replica.replicaId();
         var spec = replica.spec();
         abortCheck.run();
         // Set up storage and network in parallel. They are independent, and each spawns several
@@ -193,36 +193,36 @@ final class ReplicaStartSequence {
                 () -> {
                     if (!spec.disks().isEmpty()) {
                         startStorage(
-                                runRight,
+                                replicaId,
                                 spec,
-                                prepareDisks(history),
+                                prepareDisksNowOrDefer(history),
                                 allDiskIndexes(spec),
                                 history.hasRun()
                                         && !DiskFiles.writableSharedIndexes(spec).isEmpty());
                         new StorageDaemon(settings, replica.storageQmp())
-                                .handOverToQemu(runRight, spec, allDiskIndexes(spec));
+                                .handOverToQemu(replicaId, spec, allDiskIndexes(spec));
                     }
                 },
                 () -> connectNetwork(spec));
         abortCheck.run();
         var qmp =
                 spec.adopted().isPresent()
-                        ? startInLibvirt(false, Map.of())
-                        : startQemu(
+                        ? launchQemuInLibvirt(false, Map.of())
+                        : launchQemu(
                                 QemuCommand.qemuArgs(
-                                        installation.guestSettings(),
+                                        installation.effectiveSettings(),
                                         installation.machineType(firmware()),
-                                        runRight,
+                                        replicaId,
                                         spec,
                                         replica.files(),
                                         replica.taps(),
                                         replica.manifest().nbdPort()));
-        BootIndexes.restoreAtNextReset(spec, qmp, GUEST_RESUME_TIMEOUT);
+        BootIndexes.restoreRegularOrderAtNextReset(spec, qmp, GUEST_RESUME_TIMEOUT);
         abortCheck.run();
         packetFilter.openAndWait(replica.taps(), leaseDeadline.getAsLong());
         // Final lease check before the guest can send anything (safety.md 11).
-        replica.watchdogs().extend(leaseDeadline.getAsLong());
-        disks.markInUse(runRight);
+        replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
+        diskFiles.markInUse(replicaId);
         replica.saveManifest(replica.manifest().toRunning());
         replica.onGuestStarting();
         guestMayHaveRun = true;
@@ -231,7 +231,7 @@ final class ReplicaStartSequence {
             throw processes.earlyExitError("QEMU", Role.QEMU);
         }
         replica.watchdogs().enablePausing();
-        log.info("{} is running", runRight);
+        log.info("{} is running", replicaId);
     }
 
     /**
@@ -241,11 +241,11 @@ final class ReplicaStartSequence {
      * <p>Creating a disk can take hours, so it must not overlap with the daemon's start: even a
      * brief loss of the lease kills a starting daemon, and the copy would have to be redone.
      */
-    private DiskPreparer prepareDisks(DiskHistory history) throws IOException {
+    private DiskPreparer prepareDisksNowOrDefer(DiskHistory history) throws IOException {
         if (history.hasRun() && history.newDiskNames().isEmpty()) {
-            return (_, epoch) -> copyTracker.prepare(disks, epoch, history);
+            return (_, epoch) -> copyTracker.prepareDisks(diskFiles, epoch, history);
         }
-        copyTracker.prepare(disks, replica.runRight().epoch(), history);
+        copyTracker.prepareDisks(diskFiles, replica.replicaId().epoch(), history);
         return (_, _) -> {};
     }
 
@@ -255,18 +255,18 @@ final class ReplicaStartSequence {
         confined = false;
         abortCheck.run();
         startStorage(
-                replica.runRight(),
+                replica.replicaId(),
                 spec,
-                prepareDisks(history),
+                prepareDisksNowOrDefer(history),
                 allDiskIndexes(spec),
                 history.hasRun());
         var guest = new XenGuest(replica);
         guest.create(new StorageDaemon(settings, replica.storageQmp()));
-        packetFilter.release(replica.taps());
+        packetFilter.uninstall(replica.taps());
         packetFilter.install(replica.taps(), false);
         abortCheck.run();
         packetFilter.openAndWait(replica.taps(), leaseDeadline.getAsLong());
-        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         replica.onGuestStarting();
         guestMayHaveRun = true;
         guest.resume();
@@ -277,59 +277,59 @@ final class ReplicaStartSequence {
             throw processes.earlyExitError("The storage daemon", Role.STORAGE);
         }
         replica.watchMainProcess();
-        log.info("{} is running on Xen", replica.runRight());
+        log.info("{} is running on Xen", replica.replicaId());
     }
 
-    private void startLockstepSecondary(RunRight primary, DiskHistory history) throws IOException {
+    private void startLockstepSecondary(ReplicaId primary, DiskHistory history) throws IOException {
         var spec = replica.spec();
         prepareForIncomingGuest(
-                (vmSpec, epoch) -> baseEpoch = disks.prepareSecondary(vmSpec, epoch, history),
+                (vmSpec, epoch) -> baseEpoch = diskFiles.prepareSecondary(vmSpec, epoch, history),
                 allDiskIndexes(spec),
                 true);
         UnflushedOverlays.disableFlushes(replica.files(), clusterVersion);
         var qmp =
-                startQemu(
-                        PairCommand.secondaryArgs(
-                                installation.guestSettings(),
+                launchQemu(
+                        PairQemuArguments.secondaryArgs(
+                                installation.effectiveSettings(),
                                 installation.machineType(firmware()),
                                 replica.manifest(),
                                 replica.files()));
         abortCheck.run();
-        var pairQmp = new PairQmp(replica.runRight(), () -> qmp);
+        var pairQmp = new PairQmp(replica.replicaId(), () -> qmp);
         var address = new ColoSecondary(settings, replica).listen(pairQmp);
         offerPartialResync(pairQmp, PairPurpose.LOCKSTEP);
         markPrepared(primary, address);
     }
 
-    private void startMigrationTarget(RunRight primary, DiskHistory history) throws IOException {
+    private void startMigrationTarget(ReplicaId primary, DiskHistory history) throws IOException {
         var spec = replica.spec();
         prepareForIncomingGuest(
-                (vmSpec, epoch) -> baseEpoch = disks.prepareMigrationTarget(vmSpec, epoch, history),
+                (vmSpec, epoch) -> baseEpoch = diskFiles.prepareMigrationTarget(vmSpec, epoch, history),
                 DiskFiles.concurrentlyOpenableIndexes(spec),
                 false);
-        access.allowDisks(DiskFiles.writableSharedIndexes(spec));
-        var qmp = startTargetQemu(disks.sizesOfDisksOpenedAfterMigration(spec));
+        fileAccess.allowDisks(DiskFiles.writableSharedIndexes(spec));
+        var qmp = launchTargetQemu(diskFiles.sizesOfDisksOpenedAfterMigration(spec));
         abortCheck.run();
         offerPartialResync(storageQmp(), PairPurpose.MIGRATION);
         markPrepared(
                 primary,
-                new MigrationTarget(settings, replica, new PairQmp(replica.runRight(), () -> qmp))
+                new MigrationTarget(settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
                         .listen());
     }
 
     /** Sets up storage and network for a QEMU that receives its guest from another server. */
     private void prepareForIncomingGuest(
-            DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean comparedTrafficOnly)
+            DiskPreparer preparer, List<Integer> exportedDiskIndexes, boolean dropIncomparableTraffic)
             throws IOException {
         var spec = replica.spec();
         abortCheck.run();
         Await.runConcurrently(
                 () -> {
                     if (!spec.disks().isEmpty()) {
-                        startStorage(replica.runRight(), spec, preparer, exportedDiskIndexes);
+                        startStorage(replica.replicaId(), spec, preparer, exportedDiskIndexes);
                     }
                 },
-                () -> createMutedTaps(comparedTrafficOnly));
+                () -> createMutedTaps(dropIncomparableTraffic));
         abortCheck.run();
     }
 
@@ -337,37 +337,37 @@ final class ReplicaStartSequence {
      * Creates tap devices whose output is blocked. They are not attached to their bridges, because
      * the guest is still using the same addresses on the other server.
      */
-    private void createMutedTaps(boolean comparedTrafficOnly) {
-        recreateTaps(replica.taps(), comparedTrafficOnly);
+    private void createMutedTaps(boolean dropIncomparableTraffic) {
+        recreateTaps(replica.taps(), dropIncomparableTraffic);
         configureNics();
         packetFilter.mute(replica.taps());
         Taps.bringUp(replica.taps());
     }
 
-    private void markPrepared(RunRight primary, PairAddress listenAddress) throws IOException {
+    private void markPrepared(ReplicaId primary, PairAddress listenAddress) throws IOException {
         var address = listenAddress.withBaseEpoch(baseEpoch);
-        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         new PairState(PairState.Stage.PREPARED, primary, address).write(replica.files());
         replica.saveManifest(replica.manifest().toRunning());
         replica.onGuestStarting();
         if (!replica.markRunning()) {
             throw processes.earlyExitError("QEMU", Role.QEMU);
         }
-        log.info("{} is waiting for {} at {}", replica.runRight(), primary, address);
+        log.info("{} is waiting for {} at {}", replica.replicaId(), primary, address);
     }
 
-    private void startMirror(RunRight primary, DiskHistory history) throws IOException {
-        var runRight = replica.runRight();
+    private void startMirror(ReplicaId primary, DiskHistory history) throws IOException {
+        var replicaId = replica.replicaId();
         var spec = replica.spec();
         abortCheck.run();
         startStorage(
-                runRight,
+                replicaId,
                 spec,
-                (vmSpec, epoch) -> baseEpoch = disks.prepareMirror(vmSpec, epoch, history),
+                (vmSpec, epoch) -> baseEpoch = diskFiles.prepareMirror(vmSpec, epoch, history),
                 spec.mirroredDiskIndexes());
         abortCheck.run();
         offerPartialResync(storageQmp(), PairPurpose.MIRROR);
-        replica.watchdogs().extend(leaseDeadline.getAsLong());
+        replica.watchdogs().extendDeadline(leaseDeadline.getAsLong());
         var address =
                 PairAddress.forMirror(settings.nbdAddress(), replica.manifest().nbdPort())
                         .withBaseEpoch(baseEpoch);
@@ -378,20 +378,20 @@ final class ReplicaStartSequence {
             throw processes.earlyExitError("The storage daemon", Role.STORAGE);
         }
         replica.watchMainProcess();
-        log.info("{} is waiting for a disk sync from {} at {}", runRight, primary, address);
+        log.info("{} is waiting for a disk sync from {} at {}", replicaId, primary, address);
     }
 
     private PairQmp storageQmp() {
-        return new PairQmp(replica.runRight(), replica::storageQmp);
+        return new PairQmp(replica.replicaId(), replica::storageQmp);
     }
 
     /**
      * Exports a flush counter and disk checksums, so that the primary can copy only the blocks that
      * differ.
      */
-    private void offerPartialResync(PairQmp exporter, PairPurpose purpose) throws IOException {
-        FlushCounter.export(settings, replica, exporter, clusterVersion);
-        ChecksumProvider.offer(settings, replica, exporter, purpose);
+    private void offerPartialResync(PairQmp exporterQmp, PairPurpose purpose) throws IOException {
+        FlushCounter.export(settings, replica, exporterQmp, clusterVersion);
+        ChecksumProvider.offerForSync(settings, replica, exporterQmp, purpose);
     }
 
     /**
@@ -407,9 +407,9 @@ final class ReplicaStartSequence {
             replica.saveManifest(replica.manifest().withTaps(taps));
             createMutedTaps(false);
             abortCheck.run();
-            var qmp = startTargetQemu(Map.of());
+            var qmp = launchTargetQemu(Map.of());
             return new MigrationTarget(
-                            settings, replica, new PairQmp(replica.runRight(), () -> qmp))
+                            settings, replica, new PairQmp(replica.replicaId(), () -> qmp))
                     .listen();
         } catch (IOException | RuntimeException | Error e) {
             replica.removeMigrationTarget();
@@ -418,11 +418,11 @@ final class ReplicaStartSequence {
     }
 
     /** Recreates the taps and their packet filter rules, replacing any existing ones. */
-    private void recreateTaps(List<String> taps, boolean comparedTrafficOnly) {
+    private void recreateTaps(List<String> taps, boolean dropIncomparableTraffic) {
         Taps.delete(taps);
-        packetFilter.release(taps);
+        packetFilter.uninstall(taps);
         Taps.create(taps, confined);
-        packetFilter.install(taps, comparedTrafficOnly);
+        packetFilter.install(taps, dropIncomparableTraffic);
     }
 
     /**
@@ -430,14 +430,14 @@ final class ReplicaStartSequence {
      * VM's previous replica are reused; their output stays blocked.
      */
     private void connectNetwork(VmSpec spec) {
-        boolean comparedTrafficOnly = spec.level() == ProtectionLevel.SYSTEM;
+        boolean dropIncomparableTraffic = spec.level() == ProtectionLevel.SYSTEM;
         recreateTaps(
                 replica.taps().stream()
                         .filter(tap ->
-                                !(packetFilter.isInstalled(tap, comparedTrafficOnly)
+                                !(packetFilter.isInstalled(tap, dropIncomparableTraffic)
                                         && isReusableTap(tap)))
                         .toList(),
-                comparedTrafficOnly);
+                dropIncomparableTraffic);
         configureNics();
         replica.attachTapsToBridges();
     }
@@ -449,7 +449,7 @@ final class ReplicaStartSequence {
         var nics = replica.spec().nics();
         for (int i = 0; i < nics.size(); i++) {
             var tap = replica.taps().get(i);
-            packetFilter.setIpv6(tap, Ipv6Rule.forStandaloneGuest(nics.get(i)));
+            packetFilter.setIpv6Rule(tap, Ipv6Rule.forStandaloneGuest(nics.get(i)));
             VlanPort.configure(tap, nics.get(i));
         }
     }
@@ -471,12 +471,12 @@ final class ReplicaStartSequence {
     }
 
     private void startStorage(
-            RunRight runRight,
+            ReplicaId replicaId,
             VmSpec spec,
             DiskPreparer preparer,
             List<Integer> exportedDiskIndexes)
             throws IOException {
-        startStorage(runRight, spec, preparer, exportedDiskIndexes, false);
+        startStorage(replicaId, spec, preparer, exportedDiskIndexes, false);
     }
 
     /**
@@ -485,7 +485,7 @@ final class ReplicaStartSequence {
      * @param mayBeLocked whether a server that previously ran this VM may still hold a disk lock
      */
     private void startStorage(
-            RunRight runRight,
+            ReplicaId replicaId,
             VmSpec spec,
             DiskPreparer preparer,
             List<Integer> exportedDiskIndexes,
@@ -493,34 +493,34 @@ final class ReplicaStartSequence {
             throws IOException {
         var files = replica.files();
         var qmp = new AtomicReference<QmpClient>();
-        access.beforeStorageStart(confined);
+        fileAccess.initStorageGrants(confined);
         // These steps can run in parallel, because the daemon does not open the disks until it is
         // asked to.
         Await.runConcurrently(
                 () -> {
                     processes.start(Role.STORAGE, QemuCommand.storageDaemonArgs(settings, files));
                     qmp.set(
-                            processes.connect(
+                            processes.connectQmp(
                                     "The storage daemon",
                                     Role.STORAGE,
                                     replica.connections()::connectStorage));
                 },
                 () -> {
-                    preparer.prepare(spec, runRight.epoch());
-                    access.allowDisks(exportedDiskIndexes);
+                    preparer.prepare(spec, replicaId.epoch());
+                    fileAccess.allowDisks(exportedDiskIndexes);
                 });
         abortCheck.run();
         var storage = new StorageDaemon(settings, qmp.get());
         var port =
                 mayBeLocked
-                        ? storage.listenAndServeWhenUnlocked(
-                                runRight,
+                        ? storage.listenAndExportWhenUnlocked(
+                                replicaId,
                                 spec,
-                                disks,
+                                diskFiles,
                                 exportedDiskIndexes,
                                 DISK_LOCK_TIMEOUT,
                                 abortCheck)
-                        : storage.serve(runRight, spec, disks, exportedDiskIndexes);
+                        : storage.listenAndExport(replicaId, spec, diskFiles, exportedDiskIndexes);
         replica.saveManifest(replica.manifest().withNbdPort(port));
     }
 
@@ -529,19 +529,19 @@ final class ReplicaStartSequence {
      *
      * @param remoteDiskSizes the sizes of the disks that the source still has open, by disk index
      */
-    private QmpClient startTargetQemu(Map<Integer, Long> remoteDiskSizes) throws IOException {
+    private QmpClient launchTargetQemu(Map<Integer, Long> remoteDiskSizes) throws IOException {
         return replica.spec().adopted().isPresent()
-                ? startInLibvirt(true, remoteDiskSizes)
-                : startQemu(
-                        PairCommand.migrationTargetArgs(
-                                installation.guestSettings(),
+                ? launchQemuInLibvirt(true, remoteDiskSizes)
+                : launchQemu(
+                        PairQemuArguments.migrationTargetArgs(
+                                installation.effectiveSettings(),
                                 installation.machineType(firmware()),
                                 replica.manifest(),
                                 replica.files(),
                                 remoteDiskSizes));
     }
 
-    private QmpClient startInLibvirt(boolean receivesMigration, Map<Integer, Long> remoteDiskSizes)
+    private QmpClient launchQemuInLibvirt(boolean receivesMigration, Map<Integer, Long> remoteDiskSizes)
             throws IOException {
         var spec = replica.spec();
         var arguments =
@@ -550,35 +550,35 @@ final class ReplicaStartSequence {
         allDiskIndexes(spec)
                 .forEach(i ->
                         arguments.addAll(
-                                PairCommand.diskNodeArgs(
+                                PairQemuArguments.diskNodeArgs(
                                         settings, replica.manifest(), remoteDiskSizes, i)));
         log.info(
                 "{} is starting in libvirt with the extra arguments {}",
-                replica.runRight(),
+                replica.replicaId(),
                 arguments);
         var directory = replica.libvirt().createStartDirectory();
         if (spec.tpmDiskIndex().isPresent()) {
             startTpm(receivesMigration);
         }
         processes.attachWatchdog(replica.libvirt().launchQemu(directory, arguments));
-        var qmp = processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);
         LibvirtGuest.closePlaceholders(qmp, directory);
         return qmp;
     }
 
-    private QmpClient startQemu(List<String> command) throws IOException {
-        CloudInitSeedIso.write(replica);
-        log.info("{} is starting with command line {}", replica.runRight(), command);
+    private QmpClient launchQemu(List<String> command) throws IOException {
+        CloudInitSeedIso.writeIfConfigured(replica);
+        log.info("{} is starting with command line {}", replica.replicaId(), command);
         if (replica.spec().tpmDiskIndex().isPresent()) {
             startTpm(command.contains("-incoming"));
         }
-        access.beforeQemuStart(confined);
+        fileAccess.initQemuGrants(confined);
         processes.start(Role.QEMU, command);
-        var qmp = processes.connect("QEMU", Role.QEMU, replica.connections()::connectQemu);
-        access.revokeStartupGrants();
+        var qmp = processes.connectQmp("QEMU", Role.QEMU, replica.connections()::connectQemu);
+        fileAccess.revokeStartupGrants();
         if (command.contains("-incoming")) {
-            installation.requireSameAccelerator(
-                    replica.runRight(), new PairQmp(replica.runRight(), () -> qmp));
+            installation.requireReportedAccelerator(
+                    replica.replicaId(), new PairQmp(replica.replicaId(), () -> qmp));
         }
         return qmp;
     }
@@ -599,7 +599,7 @@ final class ReplicaStartSequence {
             replica.files().delete();
         } catch (IOException | RuntimeException e) {
             // The manifest is kept, so that a later cleanup can find the leftovers.
-            log.error("{}: cleanup failed", replica.runRight(), e);
+            log.error("{}: cleanup failed", replica.replicaId(), e);
         }
     }
 }

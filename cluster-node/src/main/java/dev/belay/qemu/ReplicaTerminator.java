@@ -47,9 +47,9 @@ final class ReplicaTerminator {
         // Do this outside the work queue, where earlier work may be stuck waiting for the replicas'
         // disks.
         context.replicas().all().stream()
-                .filter(replica -> replica.runRight().vm().equals(vm))
-                .filter(replica -> !replica.runRight().epoch().isAfter(maxEpoch))
-                .forEach(replica -> shortenShutdown(replica, mode));
+                .filter(replica -> replica.replicaId().vm().equals(vm))
+                .filter(replica -> !replica.replicaId().epoch().isAfter(maxEpoch))
+                .forEach(replica -> hastenShutdown(replica, mode));
         return context.workQueue().runExclusively(vm, () -> terminateUpTo(vm, maxEpoch, mode));
     }
 
@@ -57,7 +57,7 @@ final class ReplicaTerminator {
      * Speeds up a graceful shutdown that is already in progress. {@code LEAVE} shortens its
      * timeout, and {@code KILL} ends it immediately.
      */
-    private static void shortenShutdown(Replica replica, StopMode mode) {
+    private static void hastenShutdown(Replica replica, StopMode mode) {
         switch (mode) {
             case SHUTDOWN -> {}
             case LEAVE -> replica.powerButton().shortenTimeout(StopMode.SERVER_SHUTDOWN_TIMEOUT);
@@ -102,7 +102,7 @@ final class ReplicaTerminator {
             replica.killMainProcess();
             // Wait even if the replica exited by itself, because its cleanup may still be running.
             if (!replica.awaitExit(EXIT_TIMEOUT)) {
-                log.warn("{} was killed, but its exit is not confirmed yet", replica.runRight());
+                log.warn("{} was killed, but its exit is not confirmed yet", replica.replicaId());
             }
             replica.awaitPairClosed();
         }
@@ -115,7 +115,7 @@ final class ReplicaTerminator {
         }
         files.delete();
         if (replica != null) {
-            pairs.onReplicaEnded(replica.runRight());
+            pairs.onReplicaExited(replica.replicaId());
             context.replicas().remove(replica);
         }
         return killNotice;
@@ -143,7 +143,7 @@ final class ReplicaTerminator {
         for (var files : ReplicaFiles.listAll(context.settings().runDir())) {
             try {
                 context.workQueue()
-                        .runStepExclusively(
+                        .runVoidExclusively(
                                 files.vm(), () -> terminate(files, StopMode.KILL, List.of()));
             } catch (IOException | RuntimeException e) {
                 failures.add(files.vm() + " " + files.epoch() + ": " + e.getMessage());
@@ -157,14 +157,14 @@ final class ReplicaTerminator {
     /** Removes stale VM files. A failure is only logged, because the files are harmless. */
     private void removeStaleFiles() {
         try {
-            removeOverlays();
+            removeEphemeralDiskOverlays();
             context.diskCopies().removeStaleOverlays();
         } catch (IOException e) {
             log.warn("Could not remove stale VM files from {}", context.settings().disksDir(), e);
         }
     }
 
-    private void removeOverlays() throws IOException {
+    private void removeEphemeralDiskOverlays() throws IOException {
         var directory = DiskFiles.overlayDirectory(context.settings().disksDir());
         if (Files.isDirectory(directory)) {
             try (var overlays = Files.newDirectoryStream(directory, "*-*.e[0-9]*.qcow2")) {
@@ -192,7 +192,7 @@ final class ReplicaTerminator {
     private void removeTaps(VmName vm) {
         try {
             context.workQueue()
-                    .runStepExclusively(
+                    .runVoidExclusively(
                             vm,
                             () -> {
                                 var manifests =

@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.migration.MigrationTarget;
@@ -35,14 +35,14 @@ final class SoloTransition {
     private final PairSyncManager syncManager;
 
     /** Returns the replica's lease deadline, and throws if the lease has expired. */
-    private final ToLongFunction<RunRight> leaseDeadline;
+    private final ToLongFunction<ReplicaId> leaseDeadline;
 
     SoloTransition(
             QemuSettings settings,
             PacketFilter packetFilter,
             PairRegistry pairs,
             PairSyncManager syncManager,
-            ToLongFunction<RunRight> leaseDeadline) {
+            ToLongFunction<ReplicaId> leaseDeadline) {
         this.settings = settings;
         this.packetFilter = packetFilter;
         this.pairs = pairs;
@@ -50,18 +50,18 @@ final class SoloTransition {
         this.leaseDeadline = leaseDeadline;
     }
 
-    List<Timing> goSolo(RunRight winner, RunRight loser) throws IOException {
+    List<Timing> goSolo(ReplicaId winner, ReplicaId loser) throws IOException {
         var member = pairs.find(winner).orElse(null);
         if (member == null || !member.state().peer().equals(loser)) {
             // The pair has already been dissolved.
             return List.of();
         }
         var replica = member.replica();
-        replica.watchdogs().extend(leaseDeadline.applyAsLong(winner));
+        replica.watchdogs().extendDeadline(leaseDeadline.applyAsLong(winner));
         if (member.state().isSecondary()) {
             requireGuestState(member);
         }
-        member.leave();
+        member.beginLeavingPair();
         GuestPriority.boost(replica);
         try {
             return goSolo(member, loser);
@@ -70,14 +70,14 @@ final class SoloTransition {
         }
     }
 
-    private List<Timing> goSolo(PairMember member, RunRight loser) throws IOException {
+    private List<Timing> goSolo(PairMember member, ReplicaId loser) throws IOException {
         var replica = member.replica();
-        var winner = replica.runRight();
+        var winner = replica.replicaId();
         var timer = new LapTimer();
         List<Timing> timings;
         if (member.state().isSecondary()
-                && member.state().address().purpose() == PairPurpose.MIGRATION) {
-            timings = migrationTarget(member).finish(() -> unblockNetworkOutput(replica));
+                && member.state().secondaryAddress().purpose() == PairPurpose.MIGRATION) {
+            timings = migrationTarget(member).resumeGuest(() -> unblockNetworkOutput(replica));
             replica.setAwaitingMigration(false);
             replica.watchdogs().enablePausing();
         } else if (member.state().isSecondary()) {
@@ -88,7 +88,7 @@ final class SoloTransition {
             timings = timer.timings();
         }
         pairs.dissolve(member);
-        new ReplicaAccess(settings, replica).revokePeer();
+        new ReplicaAccess(settings, replica).revokePeerAccess();
         syncManager.discardSync(loser);
         log.info("{} is now running standalone: {}", winner, timings);
         return timings;
@@ -99,17 +99,17 @@ final class SoloTransition {
     }
 
     private static void requireGuestState(PairMember member) {
-        if (member.state().address().isMirror()) {
+        if (member.state().secondaryAddress().isMirror()) {
             throw new HypervisorException(
-                    member.replica().runRight()
+                    member.replica().replicaId()
                             + " is only a disk mirror and has no guest to resume.",
                     false);
         }
         if (member.state().stage() == PairState.Stage.PREPARED
-                && member.state().address().purpose() == PairPurpose.LOCKSTEP
+                && member.state().secondaryAddress().purpose() == PairPurpose.LOCKSTEP
                 && !member.qmp().migrationStatus().equals("colo")) {
             throw new HypervisorException(
-                    member.replica().runRight()
+                    member.replica().replicaId()
                             + " cannot take over: it was never in lockstep with "
                             + member.state().peer()
                             + ", so it has neither the VM's memory nor its disks. No action was taken; start the VM on a server with up-to-date disks.",
@@ -119,6 +119,6 @@ final class SoloTransition {
 
     private void unblockNetworkOutput(Replica replica) {
         packetFilter.unmute(replica.taps());
-        packetFilter.openAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.runRight()));
+        packetFilter.openAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));
     }
 }

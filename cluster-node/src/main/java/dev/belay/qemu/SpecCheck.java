@@ -20,7 +20,7 @@ import dev.belay.qemu.network.SpanningTree;
 import dev.belay.qemu.network.Taps;
 import dev.belay.qemu.network.VlanPort;
 import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.HypervisorException;
@@ -81,7 +81,7 @@ public final class SpecCheck {
         spec.nics().forEach(nic -> validate(nic, problems));
         spec.disks().forEach(disk -> validate(disk, problems));
         if (spec.level() == ProtectionLevel.SYSTEM) {
-            PairCommand.validateForLockstep(spec, problems);
+            PairQemuArguments.validateForLockstep(spec, problems);
         }
         if (spec.cdroms().stream()
                 .flatMap(drive -> drive.image().stream())
@@ -180,7 +180,7 @@ public final class SpecCheck {
                 .ifPresent(problems::add);
         spec.hardware()
                 .cpuFlags()
-                .flatMap(flags -> installation.cpu().identity().unsupportedFlags(flags))
+                .flatMap(flags -> installation.guestCpu().identity().unsupportedFlags(flags))
                 .map(
                         "This server lacks the CPU flags %s. Update its microcode and kernel, or stop the VM and remove them from cpuFlags."
                                 ::formatted)
@@ -213,7 +213,7 @@ public final class SpecCheck {
                                 .formatted(disk.name(), disk.path().get()));
             }
         }
-        if (!ReplicaFiles.of(settings.runDir(), spec.name(), WORST_CASE_EPOCH).socketPathsFit()) {
+        if (!ReplicaFiles.of(settings.runDir(), spec.name(), WORST_CASE_EPOCH).areSocketPathsShortEnough()) {
             problems.add(
                     "The path of the run directory "
                             + settings.runDir()
@@ -234,8 +234,8 @@ public final class SpecCheck {
             for (var disk : spec.disks()) {
                 checkNewDisk(spec.name(), withDetectedFormat(disk), problems, warnings);
             }
-            diskSpace.restoreProblem(spec).ifPresent(problems::add);
-            checkFirmware(spec, problems, warnings);
+            diskSpace.spaceProblemForRestore(spec).ifPresent(problems::add);
+            checkBootDiskMatchesFirmware(spec, problems, warnings);
             spec.nics().stream()
                     .map(NicSpec::bridge)
                     .distinct()
@@ -259,19 +259,19 @@ public final class SpecCheck {
         }
     }
 
-    private void checkFirmware(VmSpec spec, List<String> problems, List<String> warnings) {
+    private void checkBootDiskMatchesFirmware(VmSpec spec, List<String> problems, List<String> warnings) {
         if (spec.boot().isPresent()
                 || spec.adopted().isPresent()
-                || BootOrder.disk(spec).flatMap(DiskSpec::path).isEmpty()) {
+                || BootOrder.firstAttachedDisk(spec).flatMap(DiskSpec::path).isEmpty()) {
             return;
         }
-        var disk = withDetectedFormat(BootOrder.disk(spec).orElseThrow());
+        var disk = withDetectedFormat(BootOrder.firstAttachedDisk(spec).orElseThrow());
         var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
         // With an ISO inserted, the user may be about to install another operating system.
         boolean isMismatchFatal =
                 layout == BootLayout.UEFI_ONLY
                         && spec.cdroms().stream().allMatch(drive -> drive.image().isEmpty());
-        layout.mismatch(spec.firmware())
+        layout.mismatchReason(spec.firmware())
                 .map(reason -> "Disk '%s' %s".formatted(disk.name(), reason))
                 .ifPresent((isMismatchFatal ? problems : warnings)::add);
     }

@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.os.Await;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -15,7 +15,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * Streams an image file to another server at a limited rate, because cluster messages and disk
  * replication use the same network.
  */
-final class ThrottledImageChannel implements GuestChannel {
+final class ThrottledImageChannel implements DataChannel {
     private static final int BLOCK_BYTES = 64 * 1024;
     private static final long BYTES_PER_SECOND = 32L << 20;
     private static final long NANOS_PER_BLOCK =

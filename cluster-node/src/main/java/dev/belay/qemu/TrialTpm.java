@@ -51,7 +51,7 @@ public final class TrialTpm implements Closeable {
     }
 
     /** Starts an emulator with empty state, and returns once it listens on the socket. */
-    public static TrialTpm listen(QemuSettings settings, VmSpec spec, Path socket)
+    public static TrialTpm startListening(QemuSettings settings, VmSpec spec, Path socket)
             throws IOException {
         var command = new ArrayList<>(TpmEmulator.command(settings, spec, socket));
         // Request the VM's TPM profile. An swtpm that rejects the profile could not load the VM's
@@ -101,10 +101,10 @@ public final class TrialTpm implements Closeable {
         command.addAll(
                 List.of("--deadline", String.valueOf(BootClock.nanos() + LIFETIME.toNanos())));
         if (settings.confinement().enabled() && Confinement.findProblem(settings).isEmpty()) {
-            var grants = new AccessGrants(directory.resolve("grants"));
-            grants.reset(true);
-            grants.set("own", List.of(AccessGrant.socket(socket)));
-            command.addAll(List.of("--confine", grants.file().toString()));
+            var sandboxGrants = new AccessGrants(directory.resolve("grants"));
+            sandboxGrants.reset(true);
+            sandboxGrants.set("own", List.of(AccessGrant.socket(socket)));
+            command.addAll(List.of("--confine", sandboxGrants.file().toString()));
         }
         command.add("--");
         command.addAll(emulatorCommand);

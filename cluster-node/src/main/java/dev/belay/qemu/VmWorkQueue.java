@@ -20,11 +20,11 @@ import org.slf4j.LoggerFactory;
 final class VmWorkQueue {
     private static final Logger log = LoggerFactory.getLogger(VmWorkQueue.class);
 
-    interface Work<T> {
+    interface Task<T> {
         T run() throws IOException;
     }
 
-    interface Step {
+    interface VoidTask {
         void run() throws IOException;
     }
 
@@ -35,26 +35,26 @@ final class VmWorkQueue {
      *
      * @param description a verb phrase that completes the error message "Could not ..."
      */
-    <T> CompletionStage<T> submit(String description, VmName vm, Work<T> work) {
-        return runInBackground(description, () -> runExclusively(vm, work));
+    <T> CompletionStage<T> submit(String description, VmName vm, Task<T> task) {
+        return runInBackground(description, () -> runExclusively(vm, task));
     }
 
     /** Like {@link #submit}, for a task without a result. */
-    CompletionStage<Void> submitStep(String description, VmName vm, Step step) {
+    CompletionStage<Void> submitVoid(String description, VmName vm, VoidTask task) {
         return runInBackground(
                 description,
                 () -> {
-                    runStepExclusively(vm, step);
+                    runVoidExclusively(vm, task);
                     return voidResult();
                 });
     }
 
     /** Waits for the VM's lock and runs the work on the calling thread. */
-    <T> T runExclusively(VmName vm, Work<T> work) throws IOException {
+    <T> T runExclusively(VmName vm, Task<T> task) throws IOException {
         var lock = locks.computeIfAbsent(vm, _ -> new ReentrantLock());
         lock.lock();
         try {
-            return work.run();
+            return task.run();
         } finally {
             lock.unlock();
         }
@@ -64,7 +64,7 @@ final class VmWorkQueue {
      * Runs the step on the calling thread under the VM's lock. Returns false without running it if
      * the lock is not acquired in time.
      */
-    boolean tryRunExclusively(Duration timeout, VmName vm, Step step) throws IOException {
+    boolean tryRunExclusively(Duration timeout, VmName vm, VoidTask task) throws IOException {
         var lock = locks.computeIfAbsent(vm, _ -> new ReentrantLock());
         try {
             if (!lock.tryLock(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -75,30 +75,30 @@ final class VmWorkQueue {
             return false;
         }
         try {
-            step.run();
+            task.run();
             return true;
         } finally {
             lock.unlock();
         }
     }
 
-    void runStepExclusively(VmName vm, Step step) throws IOException {
+    void runVoidExclusively(VmName vm, VoidTask task) throws IOException {
         runExclusively(
                 vm,
                 () -> {
-                    step.run();
+                    task.run();
                     return voidResult();
                 });
     }
 
     /** Runs the work asynchronously, without taking any VM's lock. */
-    static <T> CompletionStage<T> runInBackground(String description, Work<T> work) {
+    static <T> CompletionStage<T> runInBackground(String description, Task<T> task) {
         var result = new CompletableFuture<T>();
         Thread.ofVirtual()
                 .name(description)
                 .start(() -> {
                     try {
-                        result.complete(work.run());
+                        result.complete(task.run());
                     } catch (HypervisorException e) {
                         result.completeExceptionally(e);
                     } catch (IOException | RuntimeException | Error e) {

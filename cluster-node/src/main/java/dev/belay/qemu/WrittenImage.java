@@ -1,7 +1,7 @@
 package dev.belay.qemu;
 
 import dev.belay.backup.Checksum;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;
 import dev.belay.os.NativeDigest;
 import java.io.IOException;
@@ -38,30 +38,30 @@ record WrittenImage(long bytes, String checksum) {
     static WrittenImage copy(InputStream from, Path to, long expectedBytes, LongConsumer progress)
             throws IOException {
         var digest = NativeDigest.of("SHA-256");
-        long bytes = 0;
+        long writtenBytes = 0;
         long flushedBytes = 0;
         try (var file =
                 FileChannel.open(to, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE)) {
             var block = new byte[BLOCK_BYTES];
-            for (int n = from.read(block); n >= 0 && bytes <= expectedBytes; n = from.read(block)) {
+            for (int n = from.read(block); n >= 0 && writtenBytes <= expectedBytes; n = from.read(block)) {
                 digest.update(block, 0, n);
                 var buffer = ByteBuffer.wrap(block, 0, n);
                 while (buffer.hasRemaining()) {
-                    bytes += file.write(buffer);
+                    writtenBytes += file.write(buffer);
                 }
-                if (bytes - flushedBytes >= MAX_UNFLUSHED_BYTES) {
+                if (writtenBytes - flushedBytes >= MAX_UNFLUSHED_BYTES) {
                     file.force(false);
-                    flushedBytes = bytes;
+                    flushedBytes = writtenBytes;
                 }
-                progress.accept(bytes);
+                progress.accept(writtenBytes);
             }
             file.force(true);
         }
-        return new WrittenImage(bytes, HexFormat.of().formatHex(digest.digest()));
+        return new WrittenImage(writtenBytes, HexFormat.of().formatHex(digest.digest()));
     }
 
     /** Flushes a file that another program has written, and computes its checksum. */
-    static WrittenImage of(Path file, Consumer<ByteCount> progress) throws IOException {
+    static WrittenImage flushAndChecksum(Path file, Consumer<ByteProgress> progress) throws IOException {
         DurableFile.force(file);
         var checksum = Checksum.of(file, Checksum.cumulativeProgress(Files.size(file), progress));
         return new WrittenImage(checksum.bytes(), checksum.sha256());

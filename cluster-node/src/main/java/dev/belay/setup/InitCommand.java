@@ -55,19 +55,19 @@ public final class InitCommand implements Callable<Integer> {
                 () -> {
                     var dataDir = LocalHost.requireUnusedDataDir(machineOptions.configFile());
                     TunnelSetup.removeStaleTunnel();
-                    var self = machineOptions.nodeName();
-                    var address = machineOptions.address(LocalHost::detectAddress);
-                    initializeCluster(dataDir, self, address);
+                    var nodeName = machineOptions.nodeName();
+                    var address = machineOptions.resolveAddress(LocalHost::detectAddress);
+                    initializeCluster(dataDir, nodeName, address);
                     commandLine
                             .getErr()
                             .println(
                                     LocalHost.webConsoleHint(machineOptions.configFile(), address));
-                    commandLine.getErr().println("Starting node " + self + " …");
+                    commandLine.getErr().println("Starting node " + nodeName + " …");
                     commandLine.getErr().flush();
                     var out = commandLine.getOut();
                     out.printf(
                             "%s is now a single-node cluster, with no failover yet. %s%n",
-                            self, startNodeAndDescribeNextStep());
+                            nodeName, startNodeAndDescribeNextStep());
                     out.flush();
                 });
     }
@@ -82,21 +82,21 @@ public final class InitCommand implements Callable<Integer> {
                         LocalHost.intSetting(machineOptions.configFile(), "belay.http.port"));
         return localNode
                 .requestWithRetry("POST", "/servers")
-                .map(ticket ->
+                .map(joinInfo ->
                         "On the next machine, within an hour:  belay join %s %s"
                                 .formatted(
-                                        ticket.path("address").asText(),
-                                        ticket.path("token").asText()))
+                                        joinInfo.path("address").asText(),
+                                        joinInfo.path("token").asText()))
                 .orElse("The node is not responding yet. See: journalctl -u belay-node");
     }
 
-    private void initializeCluster(Path dataDir, ServerName self, String address)
+    private void initializeCluster(Path dataDir, ServerName nodeName, String address)
             throws IOException {
         boolean useEncryption = shouldEncrypt(address);
         LocalHost.writeConfigIfMissing(machineOptions.configFile());
         (useEncryption ? TunnelPlan.BOOTSTRAP : TunnelPlan.NONE)
                 .write(dataDir.resolve(LocalTunnel.DIRECTORY).resolve("peers"));
-        SavedMembers.forFounder(self, address).write(dataDir);
+        SavedMembers.forFounder(nodeName, address).write(dataDir);
         if (useEncryption) {
             spec.commandLine()
                     .getErr()

@@ -86,35 +86,35 @@ public final class JoinCommand implements Callable<Integer> {
                     var configFile = machineOptions.configFile();
                     var dataDir = LocalHost.requireUnusedDataDir(configFile);
                     TunnelSetup.removeStaleTunnel();
-                    var self = machineOptions.nodeName();
-                    var port = LocalHost.intSetting(configFile, "belay.cluster.join-port");
+                    var nodeName = machineOptions.nodeName();
+                    var joinPort = LocalHost.intSetting(configFile, "belay.cluster.join-port");
                     var localAddress =
-                            machineOptions.address(() -> sourceAddressFor(seedAddress, port));
+                            machineOptions.resolveAddress(() -> sourceAddressFor(seedAddress, joinPort));
                     var tunnelDir = dataDir.resolve(LocalTunnel.DIRECTORY);
                     var response =
                             requestJoin(
-                                    port,
-                                    self,
+                                    joinPort,
+                                    nodeName,
                                     localAddress,
                                     TunnelSetup.publicKeyForJoining(configFile, tunnelDir));
-                    TunnelSetup.initialPlan(response, self).write(tunnelDir.resolve("peers"));
+                    TunnelSetup.initialPlan(response, nodeName).write(tunnelDir.resolve("peers"));
                     LocalHost.writeConfigIfMissing(configFile);
-                    SavedMembers.fromJoinResponse(self, response).write(dataDir);
+                    SavedMembers.fromJoinResponse(nodeName, response).write(dataDir);
                     printProgress(LocalHost.webConsoleHint(configFile, localAddress));
-                    printProgress("Added %s to the cluster. Starting the node …".formatted(self));
+                    printProgress("Added %s to the cluster. Starting the node …".formatted(nodeName));
                     var out = commandLine.getOut();
                     out.println(
                             startNodeAndDescribeResult(
-                                    self, response.getConfigList("nodes").size()));
+                                    nodeName, response.getConfigList("nodes").size()));
                     out.flush();
                 });
     }
 
-    private String startNodeAndDescribeResult(ServerName self, int nodeCount)
+    private String startNodeAndDescribeResult(ServerName nodeName, int nodeCount)
             throws IOException, InterruptedException {
-        var manualStep = LocalHost.startNode(machineOptions.configFile());
-        if (manualStep.isPresent()) {
-            return "%s has joined the cluster. %s".formatted(self, manualStep.get());
+        var manualStartHint = LocalHost.startNode(machineOptions.configFile());
+        if (manualStartHint.isPresent()) {
+            return "%s has joined the cluster. %s".formatted(nodeName, manualStartHint.get());
         }
         var localNode =
                 new LocalNodeClient(
@@ -124,13 +124,13 @@ public final class JoinCommand implements Callable<Integer> {
             firewallHint.ifPresent(this::printProgress);
             if (localNode.requestWithRetry("GET", "/health/ready").isEmpty()) {
                 return "%s has joined the cluster but is not ready yet. %s"
-                        .formatted(self, firewallHint.orElse("See: journalctl -u belay-node"));
+                        .formatted(nodeName, firewallHint.orElse("See: journalctl -u belay-node"));
             }
         }
         return nodeCount == 2
                 ? "%s is up. Two nodes cannot break a tie, so only one of them votes. To add a third server or a witness: belay server add"
-                        .formatted(self)
-                : self + " is up.";
+                        .formatted(nodeName)
+                : nodeName + " is up.";
     }
 
     private void printProgress(String line) {
@@ -142,9 +142,9 @@ public final class JoinCommand implements Callable<Integer> {
      * Returns the local address that the kernel would use to reach the seed node. No packet is
      * sent.
      */
-    private static String sourceAddressFor(String seedAddress, int port) throws IOException {
+    private static String sourceAddressFor(String seedAddress, int joinPort) throws IOException {
         try (var socket = new DatagramSocket()) {
-            socket.connect(new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), port));
+            socket.connect(new InetSocketAddress(HostAddress.withoutBrackets(seedAddress), joinPort));
             return socket.getLocalAddress().getHostAddress();
         } catch (UncheckedIOException | IllegalArgumentException e) {
             throw new SetupException("No route to " + seedAddress + ". Check the address");
@@ -152,7 +152,7 @@ public final class JoinCommand implements Callable<Integer> {
     }
 
     private Config requestJoin(
-            int port, ServerName self, String localAddress, Optional<String> tunnelKey)
+            int joinPort, ServerName nodeName, String localAddress, Optional<String> tunnelKey)
             throws IOException, InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
         int dotIndex = token.indexOf('.');
@@ -163,23 +163,23 @@ public final class JoinCommand implements Callable<Integer> {
                     "The token is incomplete. Enter the command exactly as 'belay server add' printed it");
         }
         body.put("token", token.substring(0, dotIndex));
-        body.put("name", self.value());
+        body.put("name", nodeName.value());
         body.put("address", localAddress);
         body.put("witness", witness);
         replacedNode.ifPresent(name -> body.put("insteadOf", name));
         tunnelKey.ifPresent(publicKey -> {
             body.put("key", publicKey);
-            body.put("keyAddress", LocalTunnel.resolve(localAddress).orElse(localAddress));
+            body.put("keyAddress", LocalTunnel.resolveHost(localAddress).orElse(localAddress));
         });
         var uri =
                 URI.create(
                         "https://%s:%d%s"
                                 .formatted(
                                         HostAddress.withBrackets(seedAddress),
-                                        port,
+                                        joinPort,
                                         JoinPort.PATH));
         var pinnedTls =
-                ClientTls.pinnedTo(Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
+                ClientTls.pinnedToIfPresent(Optional.of(Fingerprint.parse(token.substring(dotIndex + 1))));
         try {
             var client =
                     new ApiClient.SingleRequestClient(
@@ -204,7 +204,7 @@ public final class JoinCommand implements Callable<Integer> {
         } catch (IOException e) {
             throw new SetupException(
                     "%s port %d is not responding (%s). Specify a running node, and check connectivity on the cluster network"
-                            .formatted(seedAddress, port, String.valueOf(e.getMessage())));
+                            .formatted(seedAddress, joinPort, String.valueOf(e.getMessage())));
         }
     }
 }

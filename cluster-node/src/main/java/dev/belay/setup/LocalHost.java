@@ -203,17 +203,17 @@ final class LocalHost {
         boolean isDefaultConfig = configFile.equals(Path.of(NodeCommand.DEFAULT_CONFIG));
         if (!isDefaultConfig
                 || !Files.exists(Path.of("/run/systemd/system"))
-                || !tryRun(List.of("systemctl", "cat", unit))) {
+                || !runsSuccessfully(List.of("systemctl", "cat", unit))) {
             return Optional.of(
                     "Start the node now: belay node"
                             + (isDefaultConfig ? "" : " --config " + configFile));
         }
-        return tryRun(List.of("systemctl", "enable", "--now", unit))
+        return runsSuccessfully(List.of("systemctl", "enable", "--now", unit))
                 ? Optional.empty()
                 : Optional.of("The node did not start. See: journalctl -u " + unit);
     }
 
-    private static boolean tryRun(List<String> command) throws InterruptedException {
+    private static boolean runsSuccessfully(List<String> command) throws InterruptedException {
         try {
             return Tool.of(command).discardingOutput().spawn().waitFor() == 0;
         } catch (IOException _) {

@@ -40,7 +40,7 @@ final class MachineOptions {
 
     /** Finds the address to use if {@code --address} is not given. */
     interface AddressDetector {
-        String find() throws IOException;
+        String detect() throws IOException;
     }
 
     Path configFile() {
@@ -51,10 +51,10 @@ final class MachineOptions {
         return LocalHost.nodeName(name);
     }
 
-    String address(AddressDetector detector) throws IOException {
+    String resolveAddress(AddressDetector detector) throws IOException {
         var selectedAddress =
                 LocalHost.requireValidAddress(
-                        address.isPresent() ? address.get() : detector.find());
+                        address.isPresent() ? address.get() : detector.detect());
         if (!isLocalAddress.test(selectedAddress)) {
             throw new LocalHost.SetupException(
                     "--address: %s is not assigned to this machine. To list its addresses: ip address"

@@ -19,7 +19,7 @@ final class TunnelSetup {
 
     /** Returns whether the address is usable for the tunnel, which supports only IPv4. */
     static boolean resolvesToIpv4(String address) {
-        return LocalTunnel.resolve(address).filter(ip -> !ip.contains(":")).isPresent();
+        return LocalTunnel.resolveHost(address).filter(ip -> !ip.contains(":")).isPresent();
     }
 
     /**
@@ -27,12 +27,12 @@ final class TunnelSetup {
      * node unreachable.
      */
     static void removeStaleTunnel() {
-        Tunnel.removeFromKernel(LocalTunnel::run);
+        Tunnel.removeFromKernel(LocalTunnel::runCommand);
     }
 
     static Optional<String> firewallHint(Path configFile) {
         return Tunnel.firewallHint(
-                LocalTunnel::run, LocalHost.intSetting(configFile, "belay.tunnel.port"));
+                LocalTunnel::runCommand, LocalHost.intSetting(configFile, "belay.tunnel.port"));
     }
 
     /**

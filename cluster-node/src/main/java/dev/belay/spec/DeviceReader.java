@@ -18,8 +18,8 @@ public final class DeviceReader {
 
     DeviceReader() {}
 
-    public static List<String> readBootOrder(FieldReader vm) {
-        return vm.oneOrMore(
+    public static List<String> readBootOrder(FieldReader vmFields) {
+        return vmFields.oneOrMore(
                 "bootOrder",
                 SpecReader.MAX_DISKS + SpecReader.MAX_SATA_DEVICES,
                 element -> {
@@ -27,7 +27,7 @@ public final class DeviceReader {
                             Optional.of(element.node().asText())
                                     .filter(SpecReader.DEVICE_NAME_PATTERN.asMatchPredicate());
                     if (name.isEmpty()) {
-                        vm.addError(
+                        vmFields.addError(
                                 element.field(),
                                 "expected names of disks or CD drives, such as [install, root]");
                     }
@@ -39,15 +39,15 @@ public final class DeviceReader {
      * Reads a disk's slot. Skips the firmware and TPM disks, which have no slot. They do not
      * advance the index either, because they are later moved to the end of the disk list.
      */
-    void readDiskSlot(FieldReader disk, DiskBus bus) {
+    void readDiskSlot(FieldReader diskFields, DiskBus bus) {
         if (bus != DiskBus.FLASH && bus != DiskBus.TPM) {
-            readSlot(disk, "disks[%d]".formatted(diskIndex++), Slots.Bus.of(bus));
+            readSlot(diskFields, "disks[%d]".formatted(diskIndex++), Slots.Bus.of(bus));
         }
     }
 
-    void readSlot(FieldReader device, String key, Slots.Bus bus) {
-        if (device.has("slot")) {
-            slots.put(key, device.number("slot", 0, bus.size() - 1, Optional.empty()));
+    void readSlot(FieldReader deviceFields, String devicePath, Slots.Bus bus) {
+        if (deviceFields.has("slot")) {
+            slots.put(devicePath, deviceFields.number("slot", 0, bus.slotCount() - 1, Optional.empty()));
         }
     }
 

@@ -22,73 +22,73 @@ final class HardwareReader {
     private static final Pattern CPU_MODEL_PATTERN =
             Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,63}");
 
-    private static final String FLAG_SEPARATOR = ", ?\\+";
+    private static final String CPU_FLAG_SEPARATOR_REGEX = ", ?\\+";
 
     private static final Set<String> TIME_ZONES = ZoneId.getAvailableZoneIds();
 
     private HardwareReader() {}
 
-    static Hardware read(FieldReader vm, GuestOs guestOs) {
+    static Hardware read(FieldReader vmFields, GuestOs guestOs) {
         var cpu =
-                vm.text(
+                vmFields.text(
                         "cpu",
                         400,
                         "auto, x86-64-v2, x86-64-v3, host, a QEMU CPU model such as EPYC, or none (the server's setting); set the number of CPUs with cpus",
-                        text -> isValidCpuModel(text.split(FLAG_SEPARATOR, -1)[0]));
+                        text -> isValidCpuModel(text.split(CPU_FLAG_SEPARATOR_REGEX, -1)[0]));
         var modelAndFlags =
-                cpu.map(text -> List.of(text.split(FLAG_SEPARATOR, -1))).orElse(List.of());
+                cpu.map(text -> List.of(text.split(CPU_FLAG_SEPARATOR_REGEX, -1))).orElse(List.of());
         var timeZone =
-                vm.text(
+                vmFields.text(
                         "timeZone",
                         100,
                         "a time zone such as America/New_York",
                         TIME_ZONES::contains);
         if (timeZone.isPresent() && guestOs != GuestOs.WINDOWS) {
-            vm.addError(
+            vmFields.addError(
                     "timeZone",
                     "requires system: windows, because other guests keep their hardware clock in UTC");
         }
         return new Hardware(
                 modelAndFlags.stream().findFirst(),
-                readUuid(vm, "uuid"),
-                vm.flag("rng"),
-                vm.flag("tpm"),
-                readUuid(vm, "generationId"),
+                readUuid(vmFields, "uuid"),
+                vmFields.flag("rng"),
+                vmFields.flag("tpm"),
+                readUuid(vmFields, "generationId"),
                 timeZone,
-                readCpuFlags(vm, modelAndFlags.stream().skip(1).toList()));
+                readCpuFlags(vmFields, modelAndFlags.stream().skip(1).toList()));
     }
 
     /**
      * Reads {@code cpuFlags}, and appends any inline flags from the {@code cpu} field, as in {@code
      * EPYC,+ibpb}.
      */
-    private static Optional<List<String>> readCpuFlags(FieldReader vm, List<String> inlineFlags) {
-        if (!vm.has("cpuFlags") && inlineFlags.isEmpty()) {
+    private static Optional<List<String>> readCpuFlags(FieldReader vmFields, List<String> inlineFlags) {
+        if (!vmFields.has("cpuFlags") && inlineFlags.isEmpty()) {
             return Optional.empty();
         }
         var listedFlags =
-                vm.has("cpuFlags")
-                        ? vm.oneOrMore(
+                vmFields.has("cpuFlags")
+                        ? vmFields.oneOrMore(
                                 "cpuFlags",
                                 CpuFlags.ALL.size() + 1,
                                 element ->
-                                        parseCpuFlag(vm, element.field(), element.node().asText()))
+                                        parseCpuFlag(vmFields, element.field(), element.node().asText()))
                         : List.of(Hardware.AUTO);
         return Optional.of(
                 Stream.concat(
                                 listedFlags.stream(),
                                 inlineFlags.stream()
-                                        .flatMap(text -> parseCpuFlag(vm, "cpu", text).stream()))
+                                        .flatMap(text -> parseCpuFlag(vmFields, "cpu", text).stream()))
                         .toList());
     }
 
-    private static Optional<String> parseCpuFlag(FieldReader vm, String field, String text) {
+    private static Optional<String> parseCpuFlag(FieldReader vmFields, String field, String text) {
         var name = text.replaceFirst("^\\+", "").replace('_', '-');
         if (name.equals(Hardware.AUTO) || CpuFlags.ALL.contains(name)) {
             return Optional.of(name);
         }
         if (!name.equals(Hardware.NONE)) {
-            vm.addError(
+            vmFields.addError(
                     field,
                     "unsupported CPU flag '%s'; expected auto, none or any of %s"
                             .formatted(
@@ -104,8 +104,8 @@ final class HardwareReader {
                 : CPU_MODEL_PATTERN.matcher(text).matches() && !text.matches("\\d{1,2}|help");
     }
 
-    private static Optional<String> readUuid(FieldReader vm, String field) {
-        return vm.text(
+    private static Optional<String> readUuid(FieldReader vmFields, String field) {
+        return vmFields.text(
                         field,
                         100,
                         "auto, none or a UUID such as 564d6c27-96ea-1207-6f0b-b11d81469b0b",

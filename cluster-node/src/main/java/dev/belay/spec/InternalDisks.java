@@ -20,20 +20,20 @@ final class InternalDisks {
     /**
      * Returns the user's disks, followed by the internal disks that the VM needs.
      *
-     * @param vm collects any errors
+     * @param fields collects any errors
      */
     static List<DiskSpec> addTo(
-            List<DiskSpec> declaredDisks, Firmware firmware, Hardware hardware, FieldReader vm) {
+            List<DiskSpec> declaredDisks, Firmware firmware, Hardware hardware, FieldReader fields) {
         var disks =
-                new ArrayList<>(declaredDisks.stream().filter(disk -> !disk.isInternal()).toList());
+                new ArrayList<>(declaredDisks.stream().filter(disk -> !disk.isFirmwareStorage()).toList());
         boolean usesSecureBoot = firmware == Firmware.UEFI_SECURE;
         checkForConflicts(
                 declaredDisks,
                 DiskSpec.UEFI_VARIABLES,
                 usesSecureBoot,
                 "firmware: uefi-secure",
-                vm);
-        checkForConflicts(declaredDisks, DiskSpec.TPM_STATE, hardware.hasTpm(), "tpm: yes", vm);
+                fields);
+        checkForConflicts(declaredDisks, DiskSpec.TPM_STATE, hardware.hasTpm(), "tpm: yes", fields);
         int userDiskCount = disks.size();
         if (usesSecureBoot) {
             disks.add(declaredOrDefault(DiskSpec.UEFI_VARIABLES, declaredDisks));
@@ -42,7 +42,7 @@ final class InternalDisks {
             disks.add(declaredOrDefault(DiskSpec.TPM_STATE, declaredDisks));
         }
         if (disks.size() > SpecReader.MAX_DISKS) {
-            vm.addError(
+            fields.addError(
                     "disks",
                     "at most %d disks are allowed, because Secure Boot and a TPM add one each"
                             .formatted(SpecReader.MAX_DISKS - (disks.size() - userDiskCount)));
@@ -62,13 +62,13 @@ final class InternalDisks {
             DiskSpec internalDisk,
             boolean isNeeded,
             String setting,
-            FieldReader vm) {
+            FieldReader fields) {
         for (int i = 0; i < declaredDisks.size(); i++) {
             var disk = declaredDisks.get(i);
             var field = "disks[%d]".formatted(i);
             boolean usesInternalBus = disk.bus() == internalDisk.bus();
             if (usesInternalBus && !(isNeeded && isValidInternalDisk(disk, internalDisk))) {
-                vm.addError(
+                fields.addError(
                         field + ".bus",
                         "%s is reserved for the disk '%s', which Belay adds automatically for %s; remove this disk, or use virtio or sata"
                                 .formatted(
@@ -76,7 +76,7 @@ final class InternalDisks {
                                         internalDisk.name(),
                                         setting));
             } else if (isNeeded && !usesInternalBus && disk.name().equals(internalDisk.name())) {
-                vm.addError(
+                fields.addError(
                         field + ".name",
                         "this name is reserved for the %s disk; choose another"
                                 .formatted(internalDisk.isTpm() ? "TPM" : "Secure Boot"));

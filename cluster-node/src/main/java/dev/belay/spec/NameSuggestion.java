@@ -15,7 +15,7 @@ final class NameSuggestion {
      *
      * @param prefix the text to prepend if the name starts with a digit
      */
-    static String of(String name, String prefix) {
+    static String messageSuffix(String name, String prefix) {
         var normalized =
                 Normalizer.normalize(name.replace("ß", "ss"), Normalizer.Form.NFD)
                         .replaceAll("\\p{M}", "")

@@ -32,7 +32,7 @@ public final class SpecFields {
 
     /** All fields with null or empty values, as shown for a VM that does not exist. */
     private static final ObjectNode EMPTY_FIELDS =
-            clearValues(of(VmSpec.of(new VmName("none"), 0)));
+            clearValues(toJson(VmSpec.of(new VmName("none"), 0)));
 
     /**
      * The fields that the API returns in addition to a VM's specification. {@code OpenApiTest}
@@ -45,7 +45,7 @@ public final class SpecFields {
 
     private SpecFields() {}
 
-    public static ObjectNode of(VmSpec spec) {
+    public static ObjectNode toJson(VmSpec spec) {
         ObjectNode fields = Json.MAPPER.valueToTree(withDisplayImageNames(spec));
         var boot = fields.remove("boot");
         for (var name : List.of("kernel", "initrd", "commandLine")) {
@@ -90,7 +90,7 @@ public final class SpecFields {
                 fields.remove(name);
             }
         }
-        if (spec.placement().apart().isEmpty()) {
+        if (spec.placement().antiAffinityGroup().isEmpty()) {
             fields.withObjectProperty("placement").remove("apart");
         }
         if (spec.vapic().isEmpty()) {
@@ -106,7 +106,7 @@ public final class SpecFields {
         return fields;
     }
 
-    public static Set<String> names() {
+    public static Set<String> fieldNames() {
         return EMPTY_FIELDS.properties().stream()
                 .map(Map.Entry::getKey)
                 .collect(toUnmodifiableSet());
@@ -139,7 +139,7 @@ public final class SpecFields {
         @Override
         public void serialize(Optional<VmSpec> spec, JsonGenerator out, SerializerProvider provider)
                 throws IOException {
-            for (var field : spec.map(SpecFields::of).orElse(EMPTY_FIELDS).properties()) {
+            for (var field : spec.map(SpecFields::toJson).orElse(EMPTY_FIELDS).properties()) {
                 if (!field.getKey().equals("name")) {
                     out.writeFieldName(field.getKey());
                     out.writeTree((JsonNode) field.getValue());

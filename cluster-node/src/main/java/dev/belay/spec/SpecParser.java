@@ -73,29 +73,29 @@ public final class SpecParser {
 
     private static Stream<JsonNode> flatten(List<JsonNode> documents) {
         return documents.stream()
-                .flatMap(tree -> tree.isArray() ? tree.valueStream() : Stream.of(tree));
+                .flatMap(document -> document.isArray() ? document.valueStream() : Stream.of(document));
     }
 
-    private static Result parseList(List<JsonNode> nodes) {
-        if (nodes.isEmpty()) {
+    private static Result parseList(List<JsonNode> entries) {
+        if (entries.isEmpty()) {
             return new Malformed("the list contains no VMs");
         }
-        if (nodes.size() > MAX_VMS_PER_REQUEST) {
+        if (entries.size() > MAX_VMS_PER_REQUEST) {
             return new Malformed(
                     "found %d VMs, but at most %d can be created per request"
-                            .formatted(nodes.size(), MAX_VMS_PER_REQUEST));
+                            .formatted(entries.size(), MAX_VMS_PER_REQUEST));
         }
         var specs = new ArrayList<VmSpec>();
         var errors = new ArrayList<FieldError>();
         var names = new HashSet<String>();
-        for (int i = 0; i < nodes.size(); i++) {
+        for (int i = 0; i < entries.size(); i++) {
             try {
-                DocumentParser.requireObject(nodes.get(i), EXPECTED_CONTENT);
+                DocumentParser.requireObject(entries.get(i), EXPECTED_CONTENT);
             } catch (UnreadableInputException e) {
                 return new Malformed("list entry %d is invalid: %s".formatted(i + 1, e.reason()));
             }
-            var name = FieldReader.toDisplayText(nodes.get(i).path("name").asText("#" + (i + 1)));
-            switch (SpecReader.read(nodes.get(i))) {
+            var name = FieldReader.toDisplayText(entries.get(i).path("name").asText("#" + (i + 1)));
+            switch (SpecReader.read(entries.get(i))) {
                 case Parsed(var spec) -> specs.add(spec);
                 case InvalidFields(var vmErrors) ->
                         vmErrors.forEach(error ->

@@ -68,13 +68,13 @@ public final class SpecReader {
 
     /** All fields that {@code vm show --json} prints. */
     private static final Set<String> API_OUTPUT_FIELDS =
-            Stream.of(SpecFields.STATUS_FIELDS, SpecFields.names(), List.of("adopted"))
+            Stream.of(SpecFields.STATUS_FIELDS, SpecFields.fieldNames(), List.of("adopted"))
                     .flatMap(Collection::stream)
                     .collect(toUnmodifiableSet());
 
     private final List<FieldError> errors = new ArrayList<>();
-    private final DeviceReader devices = new DeviceReader();
-    private final FieldReader vm;
+    private final DeviceReader deviceReader = new DeviceReader();
+    private final FieldReader vmFields;
 
     /**
      * Whether the input was copied from {@code vm show --json}. Status fields are ignored in such
@@ -83,7 +83,7 @@ public final class SpecReader {
     private final boolean isApiOutput;
 
     private SpecReader(JsonNode node) {
-        vm = new FieldReader(node, "", errors);
+        vmFields = new FieldReader(node, "", errors);
         isApiOutput = Stream.of("state", "epoch", "explanation").allMatch(node::has);
     }
 
@@ -97,55 +97,55 @@ public final class SpecReader {
 
     private VmSpec readSpec() {
         var name = readName();
-        int cpus = vm.number("cpus", 1, MAX_CPUS, Optional.of(1));
-        int memoryMib = vm.mebibytes("memoryMiB", MIN_MEMORY_MIB, MAX_MEMORY_MIB, Optional.empty());
-        var level = vm.choice("level", EnumChoice.LEVEL).orElse(ProtectionLevel.RESTART);
-        int priority = vm.number("priority", 0, 1000, Optional.of(100));
-        var placement = vm.object("placement").map(this::readPlacement).orElse(Placement.ANYWHERE);
-        var boot = readBoot();
-        var disks = vm.list("disks", MAX_DISKS, this::readDisk);
+        int cpus = vmFields.number("cpus", 1, MAX_CPUS, Optional.of(1));
+        int memoryMib = vmFields.mebibytes("memoryMiB", MIN_MEMORY_MIB, MAX_MEMORY_MIB, Optional.empty());
+        var level = vmFields.choice("level", EnumChoice.LEVEL).orElse(ProtectionLevel.RESTART);
+        int priority = vmFields.number("priority", 0, 1000, Optional.of(100));
+        var placement = vmFields.object("placement").map(this::readPlacement).orElse(Placement.ANYWHERE);
+        var kernelBoot = readKernelBoot();
+        var disks = vmFields.list("disks", MAX_DISKS, this::readDisk);
         checkUnique("disks", disks.stream().map(DiskSpec::name).toList());
         if (disks.isEmpty()
-                && !vm.has("kernel")
-                && !vm.hasError("kernel")
-                && !vm.hasError("disks")) {
-            vm.addError(
+                && !vmFields.has("kernel")
+                && !vmFields.hasError("kernel")
+                && !vmFields.hasError("disks")) {
+            vmFields.addError(
                     "disks",
                     "at least one disk is required, because a VM boots from its first disk unless kernel and initrd are set");
         }
-        var nics = vm.list("nics", MAX_NICS, this::readNic);
+        var nics = vmFields.list("nics", MAX_NICS, this::readNic);
         checkUnique("nics", nics.stream().map(NicSpec::mac).toList());
         var latencyBudget = readLatencyBudget();
         var shutdown = readShutdown();
-        boolean guestAgent = vm.flag("guestAgent", false);
-        var screen = vm.flag("screen");
-        var guestOs = vm.choice("system", EnumChoice.GUEST_OS).orElse(GuestOs.LINUX);
-        var cdroms = vm.list("cdroms", MAX_SATA_DEVICES, this::readCdrom);
+        boolean guestAgent = vmFields.flag("guestAgent", false);
+        var screen = vmFields.flag("screen");
+        var guestOs = vmFields.choice("system", EnumChoice.GUEST_OS).orElse(GuestOs.LINUX);
+        var cdroms = vmFields.list("cdroms", MAX_SATA_DEVICES, this::readCdrom);
         checkUnique("cdroms", cdroms.stream().map(CdromSpec::name).toList());
         checkSataPorts(disks, cdroms);
-        var firmware = vm.choice("firmware", EnumChoice.FIRMWARE).orElse(Firmware.BIOS);
-        var vapic = vm.flag("vapic");
-        boolean secureBoot2023 = vm.flag("secureBoot2023", false);
+        var firmware = vmFields.choice("firmware", EnumChoice.FIRMWARE).orElse(Firmware.BIOS);
+        var vapic = vmFields.flag("vapic");
+        boolean secureBoot2023 = vmFields.flag("secureBoot2023", false);
         if (secureBoot2023 && firmware != Firmware.UEFI_SECURE) {
-            vm.addError("secureBoot2023", "requires firmware: uefi-secure");
+            vmFields.addError("secureBoot2023", "requires firmware: uefi-secure");
         }
-        var cloudInit = CloudInitReader.read(vm);
-        var hardware = HardwareReader.read(vm, guestOs);
-        var description = LabelReader.readDescription(vm);
-        var tags = LabelReader.readTags(vm);
-        var startAfter = LabelReader.readStartAfter(vm);
-        var bootOrder = DeviceReader.readBootOrder(vm);
-        vm.rejectUnknownFields(isApiOutput ? API_OUTPUT_FIELDS : Set.of());
+        var cloudInit = CloudInitSection.read(vmFields);
+        var hardware = HardwareReader.read(vmFields, guestOs);
+        var description = VmMetadataReader.readDescription(vmFields);
+        var tags = VmMetadataReader.readTags(vmFields);
+        var startAfter = VmMetadataReader.readStartAfter(vmFields);
+        var bootOrder = DeviceReader.readBootOrder(vmFields);
+        vmFields.rejectUnknownFields(isApiOutput ? API_OUTPUT_FIELDS : Set.of());
         return VmSpec.of(name, memoryMib)
                 .withCpus(cpus)
-                .withBoot(boot)
-                .withDisks(InternalDisks.addTo(disks, firmware, hardware, vm))
+                .withBoot(kernelBoot)
+                .withDisks(InternalDisks.addTo(disks, firmware, hardware, vmFields))
                 .withHardware(hardware)
                 .withDescription(description)
                 .withTags(tags)
-                .withAfter(startAfter)
+                .withStartAfter(startAfter)
                 .withNics(nics)
-                .withSlots(devices.slots())
+                .withSlots(deviceReader.slots())
                 .withBootOrder(bootOrder)
                 .withLevel(level)
                 .withPlacement(placement)
@@ -159,28 +159,28 @@ public final class SpecReader {
                 .withCdroms(cdroms)
                 .withFirmware(firmware)
                 .withSecureBoot2023(secureBoot2023)
-                .withCloudInit(cloudInit.map(CloudInitReader::cloudInit))
+                .withCloudInit(cloudInit.map(CloudInitSection::cloudInit))
                 .withCloudNetwork(
-                        cloudInit.map(CloudInitReader::network).orElse(CloudNetwork.NONE));
+                        cloudInit.map(CloudInitSection::network).orElse(CloudNetwork.NONE));
     }
 
     /** Checks the combined count of CD drives and SATA disks, which share one controller. */
     private void checkSataPorts(List<DiskSpec> disks, List<CdromSpec> cdroms) {
-        long sataDisks = disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count();
-        if (sataDisks + cdroms.size() > MAX_SATA_DEVICES) {
-            vm.addError(
+        long sataDiskCount = disks.stream().filter(disk -> disk.bus() == DiskBus.SATA).count();
+        if (sataDiskCount + cdroms.size() > MAX_SATA_DEVICES) {
+            vmFields.addError(
                     "cdroms",
                     "at most %d SATA disks and CD drives are allowed in total, but got %d"
-                            .formatted(MAX_SATA_DEVICES, sataDisks + cdroms.size()));
+                            .formatted(MAX_SATA_DEVICES, sataDiskCount + cdroms.size()));
         }
     }
 
     private Optional<CdromSpec> readCdrom(Element element) {
-        return vm.object(element)
+        return vmFields.object(element)
                 .map(drive -> {
                     var name = readDeviceName(drive, "drive");
                     var image = readImage(drive, "image");
-                    devices.readSlot(drive, element.field(), Slots.Bus.SATA);
+                    deviceReader.readSlot(drive, element.field(), Slots.Bus.SATA);
                     drive.rejectUnknownFields();
                     return new CdromSpec(name, image);
                 });
@@ -189,8 +189,8 @@ public final class SpecReader {
     private ShutdownPolicy readShutdown() {
         var defaults = ShutdownPolicy.DEFAULT;
         return new ShutdownPolicy(
-                vm.choice("onPowerOff", EnumChoice.ON_POWER_OFF).orElse(defaults.onPowerOff()),
-                vm.number(
+                vmFields.choice("onPowerOff", EnumChoice.ON_POWER_OFF).orElse(defaults.onPowerOff()),
+                vmFields.number(
                         "shutdownSeconds",
                         1,
                         MAX_SHUTDOWN_SECONDS,
@@ -200,21 +200,21 @@ public final class SpecReader {
     private Optional<Integer> readLatencyBudget() {
         var field = "latencyBudgetMillis";
         int millis =
-                vm.number(
+                vmFields.number(
                         field,
                         MIN_LATENCY_BUDGET_MILLIS,
                         MAX_LATENCY_BUDGET_MILLIS,
                         Optional.of(0));
-        return Optional.of(millis).filter(_ -> vm.has(field));
+        return Optional.of(millis).filter(_ -> vmFields.has(field));
     }
 
     private VmName readName() {
         var text =
-                vm.required(
+                vmFields.required(
                         "name",
-                        vm.text("name", 200),
+                        vmFields.text("name", 200),
                         "1 to 40 characters (a-z, 0-9 or '-'), starting with a letter");
-        return parseName(vm, "name", text, VmName::new, NameSuggestion.of(text, "vm"))
+        return parseName(vmFields, "name", text, VmName::new, NameSuggestion.messageSuffix(text, "vm"))
                 .orElse(new VmName("unnamed"));
     }
 
@@ -224,7 +224,7 @@ public final class SpecReader {
                         readServers(fields, "only"),
                         readServers(fields, "prefer"),
                         readServers(fields, "avoid"),
-                        LabelReader.readAntiAffinityGroup(fields));
+                        VmMetadataReader.readAntiAffinityGroup(fields));
         fields.rejectUnknownFields();
         return placement;
     }
@@ -250,22 +250,22 @@ public final class SpecReader {
                 });
     }
 
-    private Optional<KernelBoot> readBoot() {
-        var kernel = readPath(vm, "kernel");
-        var initrd = readPath(vm, "initrd");
+    private Optional<KernelBoot> readKernelBoot() {
+        var kernel = readPath(vmFields, "kernel");
+        var initrd = readPath(vmFields, "initrd");
         // Backups and vm show write an empty string if there is no command line.
         var commandLine =
-                vm.isEmptyText("commandLine")
+                vmFields.isEmptyText("commandLine")
                         ? Optional.<String>empty()
-                        : vm.text("commandLine", 2000);
-        if (!vm.has("kernel")) {
-            if (vm.has("initrd") || vm.has("commandLine")) {
-                vm.addError("kernel", "missing; required when initrd or commandLine is set");
+                        : vmFields.text("commandLine", 2000);
+        if (!vmFields.has("kernel")) {
+            if (vmFields.has("initrd") || vmFields.has("commandLine")) {
+                vmFields.addError("kernel", "missing; required when initrd or commandLine is set");
             }
             return Optional.empty();
         }
-        if (!vm.has("initrd")) {
-            vm.addError(
+        if (!vmFields.has("initrd")) {
+            vmFields.addError(
                     "initrd",
                     "missing; required when kernel is set. Specify " + PATH_FORMAT_DESCRIPTION);
         }
@@ -275,7 +275,7 @@ public final class SpecReader {
     }
 
     private Optional<DiskSpec> readDisk(Element element) {
-        return vm.object(element).map(this::readDisk);
+        return vmFields.object(element).map(this::readDisk);
     }
 
     /** Reads a device's name. The device type is used as a prefix when suggesting a valid name. */
@@ -289,7 +289,7 @@ public final class SpecReader {
                             .formatted(
                                     expected,
                                     FieldReader.toDisplayText(name),
-                                    NameSuggestion.of(name, deviceType)));
+                                    NameSuggestion.messageSuffix(name, deviceType)));
         }
         return name;
     }
@@ -320,7 +320,7 @@ public final class SpecReader {
                     "missing; a %s disk needs %s".formatted(label(kind), PATH_FORMAT_DESCRIPTION));
         }
         var bus = disk.choice("bus", EnumChoice.DISK_BUS).orElse(DiskBus.VIRTIO);
-        var size = readSize(disk, kind, hasFile || bus == DiskBus.FLASH);
+        var sizeMiB = readSize(disk, kind, hasFile || bus == DiskBus.FLASH);
         var source = path.or(() -> image);
         var format = readFormat(disk, source);
         boolean readOnly = disk.flag("readOnly", false);
@@ -338,25 +338,25 @@ public final class SpecReader {
         if (preallocate && kind == DiskKind.EPHEMERAL) {
             disk.addError("preallocate", "not allowed for an ephemeral disk, which is always thin");
         }
-        devices.readDiskSlot(disk, bus);
+        deviceReader.readDiskSlot(disk, bus);
         disk.rejectUnknownFields();
-        return new DiskSpec(name, kind, source, format, size, readOnly, bus, fastPath, preallocate);
+        return new DiskSpec(name, kind, source, format, sizeMiB, readOnly, bus, fastPath, preallocate);
     }
 
     private static int readSize(FieldReader disk, DiskKind kind, boolean hasFile) {
-        int size = disk.mebibytes("sizeMiB", 0, Amounts.MAX_DISK_MIB, Optional.of(0));
-        if (kind.isCreatedByBelay() && !hasFile && size == 0 && !disk.hasError("sizeMiB")) {
+        int sizeMiB = disk.mebibytes("sizeMiB", 0, Amounts.MAX_DISK_MIB, Optional.of(0));
+        if (kind.isCreatedByBelay() && !hasFile && sizeMiB == 0 && !disk.hasError("sizeMiB")) {
             disk.addError(
                     "sizeMiB",
                     "required for %s %s disk without an image, for example 20G (1 to %d MiB)"
                             .formatted(indefiniteArticle(kind), label(kind), Amounts.MAX_DISK_MIB));
         }
-        if (size > 0 && hasFile && !kind.isCreatedByBelay()) {
+        if (sizeMiB > 0 && hasFile && !kind.isCreatedByBelay()) {
             disk.addError(
                     "sizeMiB",
                     "allowed only for an ephemeral or mirrored disk; to enlarge this disk, run qemu-img resize on its file");
         }
-        return size;
+        return sizeMiB;
     }
 
     /**
@@ -383,7 +383,7 @@ public final class SpecReader {
     }
 
     private Optional<NicSpec> readNic(Element element) {
-        return vm.object(element)
+        return vmFields.object(element)
                 .map(nic -> {
                     var expected =
                             "the name of a network bridge on the server, at most 15 letters, digits, '-', '_' or '.'";
@@ -418,7 +418,7 @@ public final class SpecReader {
                     int vlanId = nic.number("vlan", 1, NicSpec.MAX_VLAN, Optional.of(0));
                     var vlan = Optional.of(vlanId).filter(_ -> nic.has("vlan"));
                     var ipv6 = nic.choice("ipv6", EnumChoice.IPV6).orElse(Ipv6.DROPPED);
-                    devices.readSlot(nic, element.field(), Slots.Bus.NIC);
+                    deviceReader.readSlot(nic, element.field(), Slots.Bus.NIC);
                     nic.rejectUnknownFields();
                     return new NicSpec(bridge, mac, address, model, vhost, vlan, ipv6);
                 });
@@ -428,7 +428,7 @@ public final class SpecReader {
         var seen = new HashSet<String>();
         for (int i = 0; i < keys.size(); i++) {
             if (!keys.get(i).isEmpty() && !seen.add(keys.get(i))) {
-                vm.addError(
+                vmFields.addError(
                         "%s[%d].%s".formatted(field, i, field.equals("nics") ? "mac" : "name"),
                         "must be unique within the VM, but '%s' appears twice"
                                 .formatted(keys.get(i)));

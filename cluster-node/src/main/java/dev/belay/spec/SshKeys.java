@@ -43,7 +43,7 @@ final class SshKeys {
     private SshKeys() {}
 
     /** Returns the keys as lines of {@code authorized_keys}. */
-    static Optional<List<String>> read(FieldReader fields, FieldReader.Element element) {
+    static Optional<List<String>> read(FieldReader reader, FieldReader.Element element) {
         var text = element.node().asText().replace("\uFEFF", "").strip();
         var lines =
                 text.startsWith("---- BEGIN SSH2 PUBLIC KEY")
@@ -57,7 +57,7 @@ final class SshKeys {
                 && lines.stream().allMatch(KEY_PATTERN.asPredicate())) {
             return Optional.of(lines);
         }
-        fields.addError(
+        reader.addError(
                 element.field(),
                 "expected a public key from a .pub file, like 'ssh-ed25519 AAAA… you@host'"
                         + (text.contains("PRIVATE KEY") || text.startsWith("PuTTY-User-Key")

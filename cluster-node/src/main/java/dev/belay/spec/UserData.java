@@ -101,10 +101,10 @@ final class UserData {
                                     ? entriesOf(inner)
                                     : rootEntries;
                     boolean isValid =
-                            scalar(entries, "config").equals("disabled")
-                                    || (scalar(entries, "version").equals("1")
+                            scalarValue(entries, "config").equals("disabled")
+                                    || (scalarValue(entries, "version").equals("1")
                                             && entries.containsKey("config"))
-                                    || (scalar(entries, "version").equals("2")
+                                    || (scalarValue(entries, "version").equals("2")
                                             && entries.containsKey("ethernets"));
                     return Optional.of(
                                     "expected 'version: 2' with 'ethernets', or 'version: 1' with 'config'")
@@ -147,7 +147,7 @@ final class UserData {
         return entries;
     }
 
-    private static String scalar(Map<String, Node> entries, String key) {
+    private static String scalarValue(Map<String, Node> entries, String key) {
         return entries.get(key) instanceof ScalarNode value ? value.getValue() : "";
     }
 }

@@ -56,14 +56,14 @@ public final class ClientTls {
      * not verified.
      */
     public static SSLContext pinnedTo(Fingerprint fingerprint) {
-        return pinnedTo(Optional.of(fingerprint));
+        return pinnedToIfPresent(Optional.of(fingerprint));
     }
 
     /**
      * Returns a context that trusts only the certificate with this fingerprint. Without a
      * fingerprint, the context trusts any certificate.
      */
-    public static SSLContext pinnedTo(Optional<Fingerprint> fingerprint) {
+    public static SSLContext pinnedToIfPresent(Optional<Fingerprint> fingerprint) {
         return createContext(new PinningTrustManager(fingerprint));
     }
 
@@ -125,7 +125,7 @@ public final class ClientTls {
             return presentedFingerprint;
         }
 
-        private void check(X509Certificate[] chain) throws CertificateException {
+        private void checkFingerprint(X509Certificate[] chain) throws CertificateException {
             var actual = Fingerprint.of(chain[0]);
             presentedFingerprint = Optional.of(actual);
             if (expected.filter(pinned -> !pinned.equals(actual)).isPresent()) {
@@ -137,19 +137,19 @@ public final class ClientTls {
         @Override
         public void checkServerTrusted(X509Certificate[] chain, String authType, Socket socket)
                 throws CertificateException {
-            check(chain);
+            checkFingerprint(chain);
         }
 
         @Override
         public void checkServerTrusted(X509Certificate[] chain, String authType, SSLEngine engine)
                 throws CertificateException {
-            check(chain);
+            checkFingerprint(chain);
         }
 
         @Override
         public void checkServerTrusted(X509Certificate[] chain, String authType)
                 throws CertificateException {
-            check(chain);
+            checkFingerprint(chain);
         }
 
         @Override

@@ -14,14 +14,14 @@ import java.util.regex.Pattern;
  * @param value the first 128 bits of the certificate's SHA-256 hash, in base 36
  */
 public record Fingerprint(String value) {
-    private static final int HASH_BYTES = 16;
+    private static final int HASH_PREFIX_BYTES = 16;
     private static final Pattern GROUP_OF_FOUR = Pattern.compile("(....)(?!$)");
 
     public static Fingerprint of(Certificate certificate) {
         try {
             var hash = Sha256.newDigest().digest(certificate.getEncoded());
             return new Fingerprint(
-                    new BigInteger(1, Arrays.copyOf(hash, HASH_BYTES))
+                    new BigInteger(1, Arrays.copyOf(hash, HASH_PREFIX_BYTES))
                             .toString(Character.MAX_RADIX));
         } catch (CertificateEncodingException e) {
             throw new IllegalStateException(

@@ -83,7 +83,7 @@ public final class SelfSignedCertificate {
             Path directory, String nodeName, String address, Instant now) throws IOException {
         var file = directory.resolve(KEY_STORE_FILE);
         try {
-            var existingStore = read(file);
+            var existingStore = readKeyStore(file);
             if (existingStore.isPresent() && isValidBeyondRenewalMargin(existingStore.get(), now)) {
                 return new SelfSignedCertificate(existingStore.get());
             }
@@ -105,7 +105,7 @@ public final class SelfSignedCertificate {
     }
 
     /** Returns the key store, or empty if it is missing or corrupt. */
-    private static Optional<KeyStore> read(Path file) throws GeneralSecurityException {
+    private static Optional<KeyStore> readKeyStore(Path file) throws GeneralSecurityException {
         var store = KeyStore.getInstance("PKCS12");
         try (var in = Files.newInputStream(file)) {
             store.load(in, new char[0]);
@@ -142,15 +142,15 @@ public final class SelfSignedCertificate {
             throws GeneralSecurityException, IOException {
         var algorithm = new AlgorithmIdentifier(X9ObjectIdentifiers.ecdsa_with_SHA256);
         var subject = commonName("Belay on " + nodeName);
-        var tbsGenerator = new V3TBSCertificateGenerator();
-        tbsGenerator.setSerialNumber(
+        var generator = new V3TBSCertificateGenerator();
+        generator.setSerialNumber(
                 new ASN1Integer(new BigInteger(SERIAL_BITS, new SecureRandom())));
-        tbsGenerator.setIssuer(subject);
-        tbsGenerator.setSubject(subject);
-        tbsGenerator.setStartDate(new Time(Date.from(now.minus(BACKDATING))));
-        tbsGenerator.setEndDate(new Time(Date.from(now.plus(VALIDITY))));
-        tbsGenerator.setSignature(algorithm);
-        tbsGenerator.setSubjectPublicKeyInfo(
+        generator.setIssuer(subject);
+        generator.setSubject(subject);
+        generator.setStartDate(new Time(Date.from(now.minus(BACKDATING))));
+        generator.setEndDate(new Time(Date.from(now.plus(VALIDITY))));
+        generator.setSignature(algorithm);
+        generator.setSubjectPublicKeyInfo(
                 SubjectPublicKeyInfo.getInstance(keyPair.getPublic().getEncoded()));
         var extensions = new ExtensionsGenerator();
         extensions.addExtension(
@@ -169,14 +169,14 @@ public final class SelfSignedCertificate {
                 Extension.extendedKeyUsage,
                 false,
                 new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth));
-        tbsGenerator.setExtensions(extensions.generate());
-        var tbsCertificate = tbsGenerator.generateTBSCertificate();
+        generator.setExtensions(extensions.generate());
+        var unsignedCertificate = generator.generateTBSCertificate();
 
         var signature = Signature.getInstance("SHA256withECDSA");
         signature.initSign(keyPair.getPrivate());
-        signature.update(tbsCertificate.getEncoded("DER"));
+        signature.update(unsignedCertificate.getEncoded("DER"));
         var fields = new ASN1EncodableVector();
-        fields.add(tbsCertificate);
+        fields.add(unsignedCertificate);
         fields.add(algorithm);
         fields.add(new DERBitString(signature.sign()));
         return (X509Certificate)

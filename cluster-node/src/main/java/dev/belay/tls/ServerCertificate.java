@@ -35,7 +35,7 @@ public final class ServerCertificate {
      * @throws IllegalArgumentException if a file is malformed or the key does not match the
      *     certificate
      */
-    public static SSLContext read(Path certificateFile, Path keyFile) throws IOException {
+    public static SSLContext loadSslContext(Path certificateFile, Path keyFile) throws IOException {
         var chain = readChain(certificateFile);
         var publicKey = chain[0].getPublicKey();
         var privateKey = readPrivateKey(keyFile, publicKey.getAlgorithm());

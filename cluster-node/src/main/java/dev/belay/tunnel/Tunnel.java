@@ -36,7 +36,7 @@ public final class Tunnel {
      * longer than any stall that a VM survives, so a briefly stalled peer can resume with its
      * existing session keys.
      */
-    private static final int POLLS_PER_PEER_CHECK = 5;
+    private static final int POLLS_PER_SILENCE_CHECK = 5;
 
     /**
      * This delay lets the other nodes read this node's next key from the journal before the key is
@@ -47,7 +47,7 @@ public final class Tunnel {
     /**
      * If no handshake has completed after this many polls, a firewall may be blocking the tunnel.
      */
-    private static final int POLLS_BEFORE_HANDSHAKE_ERROR = 3 * POLLS_PER_PEER_CHECK;
+    private static final int POLLS_BEFORE_HANDSHAKE_ERROR = 3 * POLLS_PER_SILENCE_CHECK;
 
     /** The first probes may fail because the peer is still setting up its tunnel. */
     private static final int PROBES_BEFORE_ERROR = 5;
@@ -95,12 +95,12 @@ public final class Tunnel {
     private TunnelPlan plan = TunnelPlan.NONE;
     private Optional<TunnelKey> key = Optional.empty();
     private Optional<TunnelKey> nextKey = Optional.empty();
-    private int pollsWithNextKey;
+    private int pollsSinceNextKeyPublished;
 
     private boolean isPlanApplied;
 
     /** The peers whose traffic bypasses the tunnel, as last logged. */
-    private String reportedMisroutedPeers = "";
+    private String loggedMisroutedPeers = "";
 
     private boolean lastApplyFailed;
     private int pollCount;
@@ -130,7 +130,7 @@ public final class Tunnel {
      */
     public static void removeFromKernel(SystemTools tools) {
         TunnelDevice.remove(tools);
-        TunnelFirewall.remove(tools);
+        TunnelFirewall.removeRules(tools);
     }
 
     /**
@@ -199,8 +199,8 @@ public final class Tunnel {
             LOG.info("cluster network MTU changed; adjusting the tunnel");
             applyPlan();
         } else {
-            reportedMisroutedPeers = "";
-            if (++pollCount % POLLS_PER_PEER_CHECK == 0) {
+            loggedMisroutedPeers = "";
+            if (++pollCount % POLLS_PER_SILENCE_CHECK == 0) {
                 resetSilentPeers();
             }
         }
@@ -215,18 +215,18 @@ public final class Tunnel {
     }
 
     private void repair() {
-        if (isPlanApplied && reportedMisroutedPeers.isEmpty()) {
+        if (isPlanApplied && loggedMisroutedPeers.isEmpty()) {
             LOG.warn("tunnel device, route or rule is missing from the kernel; restoring it");
         }
         applyPlan();
-        var misroutedPeers = isPlanApplied ? names(device.misroutedPeers(plan.peers())) : "";
-        if (!misroutedPeers.isEmpty() && !misroutedPeers.equals(reportedMisroutedPeers)) {
+        var misroutedPeers = isPlanApplied ? joinNames(device.misroutedPeers(plan.peers())) : "";
+        if (!misroutedPeers.isEmpty() && !misroutedPeers.equals(loggedMisroutedPeers)) {
             LOG.error(
                     "traffic to {} bypasses the tunnel because another routing rule takes precedence over Belay's. Give that rule a priority number above {} (see: ip rule)",
                     misroutedPeers,
                     TunnelDevice.PEER_RULE_PRIORITY);
         }
-        reportedMisroutedPeers = misroutedPeers;
+        loggedMisroutedPeers = misroutedPeers;
     }
 
     /**
@@ -274,7 +274,7 @@ public final class Tunnel {
         try {
             device.configure(key.orElseThrow(), plan.peers());
             if (!isPlanApplied) {
-                LOG.info("tunnel to {} is set up", names(plan.peers()));
+                LOG.info("tunnel to {} is set up", joinNames(plan.peers()));
             }
             isPlanApplied = true;
             lastApplyFailed = false;
@@ -282,7 +282,7 @@ public final class Tunnel {
             if (!lastApplyFailed) {
                 LOG.error(
                         "cannot set up the tunnel to {}, retrying every second: {}",
-                        names(plan.peers()),
+                        joinNames(plan.peers()),
                         e.getMessage());
             }
             isPlanApplied = false;
@@ -290,7 +290,7 @@ public final class Tunnel {
         }
     }
 
-    private static String names(List<TunnelPeer> peers) {
+    private static String joinNames(List<TunnelPeer> peers) {
         return String.join(", ", peers.stream().map(TunnelPeer::name).toList());
     }
 
@@ -344,8 +344,8 @@ public final class Tunnel {
      * Returns the peers that are no longer cluster members; see {@link TunnelPlan#removedPeers}.
      */
     public synchronized Set<ServerName> removedPeers(
-            EncryptionState clusterState, Collection<ServerName> nodes) {
-        return plan.removedPeers(clusterState, nodes);
+            EncryptionState desiredState, Collection<ServerName> nodes) {
+        return plan.removedPeers(desiredState, nodes);
     }
 
     /**
@@ -354,9 +354,9 @@ public final class Tunnel {
      * @param otherNodes the nodes from which this node should accept traffic
      * @param allNodesUp whether all nodes are up, and are therefore reading the journal
      */
-    public synchronized void advance(
+    public synchronized void advanceConfiguration(
             ServerName self,
-            EncryptionState clusterState,
+            EncryptionState desiredState,
             Collection<ServerName> otherNodes,
             boolean allNodesUp) {
         if (key.isEmpty()) {
@@ -366,16 +366,16 @@ public final class Tunnel {
         // accurate.
         updateFirewall();
         // The journal is still being replayed, and its state is older than the saved plan.
-        if (clusterState.version() < plan.version()) {
+        if (desiredState.version() < plan.version()) {
             return;
         }
-        rotateKeyIfRequested(self, clusterState, allNodesUp);
+        rotateKeyIfRequested(self, desiredState, allNodesUp);
         boolean hasPlaintextPeers =
-                clusterState.enabled()
+                desiredState.enabled()
                         && plan.peers().stream().anyMatch(peer -> !peer.sendEncrypted());
         var newPlan =
-                plan.advance(
-                        clusterState,
+                plan.nextPlan(
+                        desiredState,
                         otherNodes,
                         hasPlaintextPeers && isPlanApplied ? reachablePeerKeys() : List.of());
         if (newPlan.equals(plan)) {
@@ -405,19 +405,19 @@ public final class Tunnel {
      * key would have no way to obtain it later.
      */
     private void rotateKeyIfRequested(
-            ServerName self, EncryptionState clusterState, boolean allNodesUp) {
+            ServerName self, EncryptionState desiredState, boolean allNodesUp) {
         try {
-            if (nextKey.isEmpty() && clusterState.pendingRenewals().contains(self)) {
+            if (nextKey.isEmpty() && desiredState.pendingRotations().contains(self)) {
                 nextKey = Optional.of(TunnelKey.loadOrCreate(settings.nextKeyFile()));
             }
             boolean isPublished =
                     nextKey.isPresent()
-                            && clusterState
+                            && desiredState
                                     .keyOf(self)
                                     .flatMap(NodeKey::nextKey)
                                     .equals(nextKey.map(TunnelKey::publicKey));
-            pollsWithNextKey = isPublished && allNodesUp ? pollsWithNextKey + 1 : 0;
-            if (pollsWithNextKey > POLLS_BEFORE_KEY_ROTATION) {
+            pollsSinceNextKeyPublished = isPublished && allNodesUp ? pollsSinceNextKeyPublished + 1 : 0;
+            if (pollsSinceNextKeyPublished > POLLS_BEFORE_KEY_ROTATION) {
                 nextKey.orElseThrow().write(settings.keyFile());
                 Files.delete(settings.nextKeyFile());
                 key = nextKey;
@@ -448,12 +448,12 @@ public final class Tunnel {
                 connectedPeers.isEmpty() ? connectedPeers : device.misroutedPeers(connectedPeers);
         return connectedPeers.stream()
                 .filter(peer -> !misroutedPeers.contains(peer))
-                .filter(this::probe)
+                .filter(this::probeAndCountFailures)
                 .map(TunnelPeer::key)
                 .toList();
     }
 
-    private boolean probe(TunnelPeer peer) {
+    private boolean probeAndCountFailures(TunnelPeer peer) {
         boolean isReachable = device.probe(peer, settings.livenessPort());
         if (isReachable) {
             failedProbes.remove(peer.name());
@@ -486,7 +486,7 @@ public final class Tunnel {
      */
     public synchronized Optional<NodeKey> nodeKey(
             ServerName self, int otherNodeCount, boolean encryptionEnabled) {
-        boolean encryptsToAll =
+        boolean encryptsToAllPeers =
                 otherNodeCount == 0
                         ? encryptionEnabled
                         : (isPlanApplied
@@ -500,7 +500,7 @@ public final class Tunnel {
                         self,
                         settings.address().get(),
                         cachedPublicKey,
-                        encryptsToAll && plan.version() > 0,
+                        encryptsToAllPeers && plan.version() > 0,
                         firewall.arePortsClosed(),
                         nextKey.map(TunnelKey::publicKey)));
     }

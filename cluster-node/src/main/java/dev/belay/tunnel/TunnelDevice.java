@@ -45,7 +45,7 @@ final class TunnelDevice {
      * The rule priority and the routing table number for {@link #probe} connections. The low
      * priority numbers put Belay's rules ahead of the main table and of typical user-defined rules.
      */
-    private static final int PROBE_RULE_AND_TABLE = 7352;
+    private static final int PROBE_PRIORITY_AND_TABLE = 7352;
 
     private static final int BYPASS_RULE_PRIORITY = 7353;
     private static final int BYPASS_RULE_COUNT = 5;
@@ -93,11 +93,11 @@ final class TunnelDevice {
     record PeerStatus(boolean hasHandshake, long receivedBytes) {}
 
     private final SystemTools tools;
-    private final int port;
+    private final int wireGuardPort;
     private final int joinPort;
     private final String userspaceProgram;
     private final Supplier<String> localAddress;
-    private List<DirectRoute> appliedRoutes = List.of();
+    private List<DirectRoute> appliedDirectRoutes = List.of();
     private int appliedMtu;
 
     /**
@@ -109,12 +109,12 @@ final class TunnelDevice {
      */
     TunnelDevice(
             SystemTools tools,
-            int port,
+            int wireGuardPort,
             int joinPort,
             String userspaceProgram,
             Supplier<String> localAddress) {
         this.tools = tools;
-        this.port = port;
+        this.wireGuardPort = wireGuardPort;
         this.joinPort = joinPort;
         this.userspaceProgram = userspaceProgram;
         this.localAddress = localAddress;
@@ -129,10 +129,10 @@ final class TunnelDevice {
         if (!exists()) {
             createDevice();
         }
-        blockPlaintext(peers);
+        installRulesAndBlockPlaintext(peers);
         var directRoutes = findDirectRoutes(peers);
-        appliedRoutes = List.copyOf(directRoutes.values());
-        int mtu = mtu();
+        appliedDirectRoutes = List.copyOf(directRoutes.values());
+        int mtu = tunnelMtu();
         appliedMtu = mtu;
         runOrThrow(wireGuardConfig(key, peers), "wg", "syncconf", NAME, "/dev/stdin");
         // The device needs an address. Without one, even loose reverse path filtering drops its
@@ -148,14 +148,14 @@ final class TunnelDevice {
         installRoutes(peers, directRoutes, Math.max(MIN_MTU, mtu));
     }
 
-    private int mtu() {
-        return appliedRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU)
+    private int tunnelMtu() {
+        return appliedDirectRoutes.stream().mapToInt(DirectRoute::mtu).min().orElse(DEFAULT_MTU)
                 - MAX_OVERHEAD_BYTES;
     }
 
     /** Returns true if the MTU of an underlying NIC has changed since {@link #configure}. */
     boolean hasStaleMtu() {
-        return mtu() != appliedMtu;
+        return tunnelMtu() != appliedMtu;
     }
 
     private void createDevice() throws IOException {
@@ -189,7 +189,7 @@ final class TunnelDevice {
     }
 
     private String wireGuardConfig(TunnelKey key, List<TunnelPeer> peers) {
-        return "[Interface]\nPrivateKey = %s\nListenPort = %d\n".formatted(key.privateKey(), port)
+        return "[Interface]\nPrivateKey = %s\nListenPort = %d\n".formatted(key.privateKey(), wireGuardPort)
                 + peers.stream().map(this::peerSections).collect(joining());
     }
 
@@ -208,7 +208,7 @@ final class TunnelDevice {
         PersistentKeepalive = %d
         %s\
         """
-                .formatted(key, peer.address(), port, KEEPALIVE_SECONDS, allowedIps);
+                .formatted(key, peer.address(), wireGuardPort, KEEPALIVE_SECONDS, allowedIps);
     }
 
     /** The route to a peer over the underlying network. */
@@ -230,7 +230,7 @@ final class TunnelDevice {
                 peers.stream()
                         .map(peer ->
                                 "route get %s ipproto 17 sport %d dport %d\n"
-                                        .formatted(peer.address(), port, port))
+                                        .formatted(peer.address(), wireGuardPort, wireGuardPort))
                         .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         ROUTE.matcher(output)
@@ -251,12 +251,12 @@ final class TunnelDevice {
      * even if the device disappears. This must happen before the device is up. Otherwise the kernel
      * could send plaintext error replies to packets that arrive through the tunnel.
      */
-    private void blockPlaintext(List<TunnelPeer> peers) throws IOException {
+    private void installRulesAndBlockPlaintext(List<TunnelPeer> peers) throws IOException {
         addRules(
                 "pref %d ipproto 6 sport %d lookup %d"
-                        .formatted(PROBE_RULE_AND_TABLE, port, PROBE_RULE_AND_TABLE),
+                        .formatted(PROBE_PRIORITY_AND_TABLE, wireGuardPort, PROBE_PRIORITY_AND_TABLE),
                 "pref %d ipproto 17 sport %d dport %d lookup main"
-                        .formatted(BYPASS_RULE_PRIORITY, port, port),
+                        .formatted(BYPASS_RULE_PRIORITY, wireGuardPort, wireGuardPort),
                 "pref %d ipproto 6 sport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
                 "pref %d ipproto 6 dport %d lookup main".formatted(BYPASS_RULE_PRIORITY, joinPort),
                 "pref %d ipproto 6 sport %d lookup main"
@@ -288,7 +288,7 @@ final class TunnelDevice {
                                     peer.address(),
                                     NAME,
                                     source,
-                                    PROBE_RULE_AND_TABLE,
+                                    PROBE_PRIORITY_AND_TABLE,
                                     KERNEL_PROTOCOL));
             var directRoute = Optional.ofNullable(directRoutes.get(peer.address()));
             if (peer.sendEncrypted()) {
@@ -342,7 +342,7 @@ final class TunnelDevice {
                                         .formatted(
                                                 peer.address(),
                                                 source,
-                                                peer.sendEncrypted() ? "" : " sport " + port))
+                                                peer.sendEncrypted() ? "" : " sport " + wireGuardPort))
                         .collect(joining());
         var output = tools.run(queries, List.of("ip", "-force", "-o", "-batch", "-")).output();
         var tunneledAddresses =
@@ -367,7 +367,7 @@ final class TunnelDevice {
             socket.setReuseAddress(true);
             // Avoid TIME_WAIT, which would block the next probe from the same port.
             socket.setSoLinger(true, 0);
-            socket.bind(new InetSocketAddress(localAddress.get(), port));
+            socket.bind(new InetSocketAddress(localAddress.get(), wireGuardPort));
             socket.connect(new InetSocketAddress(peer.address(), peerPort), PROBE_TIMEOUT_MILLIS);
             return true;
         } catch (IOException e) {
@@ -472,7 +472,7 @@ final class TunnelDevice {
                         + "rule del pref %d\n"
                                 .formatted(BYPASS_RULE_PRIORITY)
                                 .repeat(BYPASS_RULE_COUNT)
-                        + "rule del pref %d\n".formatted(PROBE_RULE_AND_TABLE),
+                        + "rule del pref %d\n".formatted(PROBE_PRIORITY_AND_TABLE),
                 List.of("ip", "-force", "-batch", "-"));
     }
 

@@ -68,7 +68,7 @@ public final class TunnelFirewall {
     private boolean lastUpdateFailed;
 
     public TunnelFirewall(SystemTools tools, Ports ports) {
-        this(tools, ports, KernelTables::exists);
+        this(tools, ports, NftTables::exists);
     }
 
     TunnelFirewall(SystemTools tools, Ports ports, TableLookup tables) {
@@ -93,7 +93,7 @@ public final class TunnelFirewall {
      * removed them, if an earlier Belay process installed them, or if the port range has changed.
      */
     void closePorts() {
-        var rules = rules();
+        var rules = buildRules();
         boolean arePortsClosed = arePortsClosed();
         if (arePortsClosed && rules.equals(appliedRules)) {
             return;
@@ -102,7 +102,7 @@ public final class TunnelFirewall {
             LOG.warn("firewall rules were changed externally, so Belay's ports were briefly open");
         }
         boolean succeeded =
-                checkResult(
+                recordResult(
                         tools.run(rules, List.of("nft", "-f", "-")),
                         arePortsClosed
                                 ? "cannot update the rules that close Belay's ports"
@@ -111,19 +111,19 @@ public final class TunnelFirewall {
     }
 
     void openPorts() {
-        if (!arePortsClosed() || checkResult(remove(tools), "cannot reopen Belay's ports")) {
+        if (!arePortsClosed() || recordResult(removeRules(tools), "cannot reopen Belay's ports")) {
             appliedRules = "";
         }
     }
 
-    static SystemTools.Result remove(SystemTools tools) {
+    static SystemTools.Result removeRules(SystemTools tools) {
         // Add the table first, because deleting a missing table is an error.
         return tools.run(
                 "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE),
                 List.of("nft", "-f", "-"));
     }
 
-    private boolean checkResult(SystemTools.Result result, String errorMessage) {
+    private boolean recordResult(SystemTools.Result result, String errorMessage) {
         if (!result.ok() && !lastUpdateFailed) {
             LOG.error(
                     "{}; retrying every second. nft: {}",
@@ -150,7 +150,7 @@ public final class TunnelFirewall {
         }
     }
 
-    String rules() {
+    String buildRules() {
         return """
         add table inet %1$s
         delete table inet %1$s

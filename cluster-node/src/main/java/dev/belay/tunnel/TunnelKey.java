@@ -30,10 +30,10 @@ public final class TunnelKey {
 
     private static final Pattern BASE64_KEY = Pattern.compile("[A-Za-z0-9+/]{43}=");
 
-    private final byte[] secret;
+    private final byte[] privateKeyBytes;
 
-    private TunnelKey(byte[] secret) {
-        this.secret = secret;
+    private TunnelKey(byte[] privateKeyBytes) {
+        this.privateKeyBytes = privateKeyBytes;
     }
 
     static boolean isValidKey(String text) {
@@ -41,12 +41,12 @@ public final class TunnelKey {
     }
 
     public static TunnelKey random() {
-        var secret = new byte[KEY_BYTES];
-        new SecureRandom().nextBytes(secret);
+        var privateKeyBytes = new byte[KEY_BYTES];
+        new SecureRandom().nextBytes(privateKeyBytes);
         // Clamp the key as X25519 requires.
-        secret[0] &= (byte) 0xf8;
-        secret[KEY_BYTES - 1] = (byte) ((secret[KEY_BYTES - 1] & 0x7f) | 0x40);
-        return new TunnelKey(secret);
+        privateKeyBytes[0] &= (byte) 0xf8;
+        privateKeyBytes[KEY_BYTES - 1] = (byte) ((privateKeyBytes[KEY_BYTES - 1] & 0x7f) | 0x40);
+        return new TunnelKey(privateKeyBytes);
     }
 
     public static TunnelKey loadOrCreate(Path file) throws IOException {
@@ -74,7 +74,7 @@ public final class TunnelKey {
 
     /** Returns the private key in Base64. It must be passed only to WireGuard. */
     String privateKey() {
-        return Base64.getEncoder().encodeToString(secret);
+        return Base64.getEncoder().encodeToString(privateKeyBytes);
     }
 
     /** Returns the public key in Base64, which identifies this node to its peers. */
@@ -83,7 +83,7 @@ public final class TunnelKey {
             var curve = NamedParameterSpec.X25519;
             var keyFactory = KeyFactory.getInstance("X25519");
             var agreement = KeyAgreement.getInstance("X25519");
-            agreement.init(keyFactory.generatePrivate(new XECPrivateKeySpec(curve, secret)));
+            agreement.init(keyFactory.generatePrivate(new XECPrivateKeySpec(curve, privateKeyBytes)));
             agreement.doPhase(
                     keyFactory.generatePublic(new XECPublicKeySpec(curve, BASE_POINT)), true);
             return Base64.getEncoder().encodeToString(agreement.generateSecret());

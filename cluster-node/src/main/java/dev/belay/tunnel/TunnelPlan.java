@@ -67,45 +67,45 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
      * @param otherNodes the nodes with which this node communicates
      * @param reachableKeys the keys of the peers that have responded through the tunnel
      */
-    TunnelPlan advance(
-            EncryptionState clusterState,
+    TunnelPlan nextPlan(
+            EncryptionState encryption,
             Collection<ServerName> otherNodes,
             Collection<String> reachableKeys) {
-        var keys =
-                clusterState.keys().stream()
-                        .filter(key -> otherNodes.contains(key.node()))
+        var nodeKeys =
+                encryption.keys().stream()
+                        .filter(nodeKey -> otherNodes.contains(nodeKey.node()))
                         .toList();
-        if (clusterState.enabled()) {
+        if (encryption.enabled()) {
             // A peer that has not published its key in the journal yet keeps its existing entry.
             var unpublishedPeers =
                     peers.stream()
                             .filter(peer -> otherNodes.contains(new ServerName(peer.name())))
                             .filter(peer ->
-                                    clusterState.keyOf(new ServerName(peer.name())).isEmpty());
+                                    encryption.keyOf(new ServerName(peer.name())).isEmpty());
             var publishedPeers =
-                    keys.stream()
-                            .map(key ->
+                    nodeKeys.stream()
+                            .map(nodeKey ->
                                     toPeer(
-                                            key,
-                                            clusterState.plaintextClosed()
-                                                    || sendsEncryptedTo(key)
-                                                    || reachableKeys.contains(key.key())));
+                                            nodeKey,
+                                            encryption.mayClosePlaintextPorts()
+                                                    || sendsEncryptedTo(nodeKey)
+                                                    || reachableKeys.contains(nodeKey.key())));
             return new TunnelPlan(
-                    clusterState.version(),
+                    encryption.version(),
                     Stream.concat(publishedPeers, unpublishedPeers).sorted(BY_NAME).toList(),
-                    (portsClosed && !isBootstrap()) || clusterState.plaintextClosed());
+                    (portsClosed && !isBootstrap()) || encryption.mayClosePlaintextPorts());
         }
         boolean isTunnelUnused =
                 peers.stream().noneMatch(TunnelPeer::sendEncrypted)
-                        && keys.stream()
-                                .noneMatch(key -> key.sendsEncrypted() || key.plaintextClosed());
-        boolean anyPortsClosed = keys.stream().anyMatch(NodeKey::plaintextClosed);
+                        && nodeKeys.stream()
+                                .noneMatch(nodeKey -> nodeKey.sendsEncrypted() || nodeKey.portsClosed());
+        boolean anyPortsClosed = nodeKeys.stream().anyMatch(NodeKey::portsClosed);
         return new TunnelPlan(
-                clusterState.version(),
+                encryption.version(),
                 isTunnelUnused
                         ? List.of()
-                        : keys.stream()
-                                .map(key -> toPeer(key, anyPortsClosed && sendsEncryptedTo(key)))
+                        : nodeKeys.stream()
+                                .map(nodeKey -> toPeer(nodeKey, anyPortsClosed && sendsEncryptedTo(nodeKey)))
                                 .sorted(BY_NAME)
                                 .toList(),
                 false);
@@ -116,18 +116,18 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
      * tunnel for a while. The result therefore omits a peer whose address was reassigned to a
      * member, because keeping that peer would misdirect the member's traffic.
      *
-     * @param nodes all current cluster members
+     * @param members all current cluster members
      */
-    Set<ServerName> removedPeers(EncryptionState clusterState, Collection<ServerName> nodes) {
+    Set<ServerName> removedPeers(EncryptionState encryption, Collection<ServerName> members) {
         var addressesInUse =
-                clusterState.keys().stream()
-                        .filter(key -> nodes.contains(key.node()))
+                encryption.keys().stream()
+                        .filter(nodeKey -> members.contains(nodeKey.node()))
                         .map(NodeKey::address)
                         .collect(toSet());
         return peers.stream()
                 .filter(peer -> !addressesInUse.contains(peer.address()))
                 .map(peer -> new ServerName(peer.name()))
-                .filter(node -> !nodes.contains(node))
+                .filter(node -> !members.contains(node))
                 .collect(toUnmodifiableSet());
     }
 

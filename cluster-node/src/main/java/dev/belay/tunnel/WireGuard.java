@@ -11,9 +11,9 @@ import java.util.regex.Pattern;
  */
 public record WireGuard(Implementation implementation, String reason) {
     private static final String PROBE_DEVICE = "belay-probe";
-    private static final String NO_WG = "the wg command is missing";
+    private static final String NO_WG_COMMAND = "the wg command is missing";
     private static final String NO_PERMISSION = "creating a network device is not permitted";
-    private static final String NO_TUN =
+    private static final String NO_TUN_DEVICE =
             "the kernel does not support WireGuard, and wireguard-go has no /dev/net/tun";
 
     private static final Pattern UNAVAILABLE_ERROR =
@@ -40,11 +40,11 @@ public record WireGuard(Implementation implementation, String reason) {
      * @param userspaceProgram the implementation to try if the kernel has none
      */
     public static WireGuard detect(SystemTools tools, String userspaceProgram) {
-        var wg = tools.run("", List.of("wg", "--version"));
-        if (!wg.ok()) {
-            return UNAVAILABLE_ERROR.matcher(wg.output()).find()
-                    ? new WireGuard(Implementation.NONE, NO_WG)
-                    : new WireGuard(Implementation.UNKNOWN, wg.output().strip());
+        var versionResult = tools.run("", List.of("wg", "--version"));
+        if (!versionResult.ok()) {
+            return UNAVAILABLE_ERROR.matcher(versionResult.output()).find()
+                    ? new WireGuard(Implementation.NONE, NO_WG_COMMAND)
+                    : new WireGuard(Implementation.UNKNOWN, versionResult.output().strip());
         }
         var addResult =
                 tools.run("", List.of("ip", "link", "add", PROBE_DEVICE, "type", "wireguard"));
@@ -61,12 +61,12 @@ public record WireGuard(Implementation implementation, String reason) {
         if (reason.contains("not permitted")) {
             return new WireGuard(Implementation.NONE, NO_PERMISSION);
         }
-        boolean hasProgram = tools.run("", List.of(userspaceProgram, "--version")).ok();
-        if (hasProgram && !tools.run("", List.of("test", "-c", "/dev/net/tun")).ok()) {
-            return new WireGuard(Implementation.NONE, NO_TUN);
+        boolean hasUserspaceProgram = tools.run("", List.of(userspaceProgram, "--version")).ok();
+        if (hasUserspaceProgram && !tools.run("", List.of("test", "-c", "/dev/net/tun")).ok()) {
+            return new WireGuard(Implementation.NONE, NO_TUN_DEVICE);
         }
         return new WireGuard(
-                hasProgram ? Implementation.PROGRAM : Implementation.NONE,
+                hasUserspaceProgram ? Implementation.PROGRAM : Implementation.NONE,
                 "the kernel does not support WireGuard (%s)".formatted(reason));
     }
 
@@ -78,9 +78,9 @@ public record WireGuard(Implementation implementation, String reason) {
     public Optional<String> remedy() {
         return Optional.of(
                         switch (reason) {
-                            case NO_WG -> "Install the wireguard-tools package";
+                            case NO_WG_COMMAND -> "Install the wireguard-tools package";
                             case NO_PERMISSION -> "Run as root. In Docker, add --cap-add NET_ADMIN";
-                            case NO_TUN -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
+                            case NO_TUN_DEVICE -> "Run modprobe tun. In Docker, add --device /dev/net/tun";
                             default ->
                                     "Use a kernel with WireGuard (Linux 5.6 or newer), or install wireguard-go";
                         })

@@ -28,8 +28,8 @@ class DiskTransferTest {
             "NullAway") // The cluster dependencies are null, because copying disks does not use
     // them.
     void copyWaitsForOtherBulkWorkAndReportsBytes(@TempDir Path directory) throws IOException {
-        var settings = TestSettings.in(directory).build();
-        TestProgram.write(settings.qemuImg(), "#!/bin/sh\necho {}\n");
+        var settings = TestSettings.builderIn(directory).build();
+        TestProgram.writeScript(settings.qemuImg(), "#!/bin/sh\necho {}\n");
         var queue = new BulkQueue();
         var staging = new ImportStagingArea(settings, queue, _ -> Long.MAX_VALUE);
         var spec =
@@ -46,23 +46,23 @@ class DiskTransferTest {
         var job =
                 new ProgressJob(
                         "adopt",
-                        started ->
+                        runningJob ->
                                 new DiskTransfer(
                                                 new LibvirtJobContext(
-                                                        null, null, null, null, staging, started))
+                                                        null, null, null, null, staging, runningJob))
                                         .copyToStaging(spec, copyDirectory));
-        var copyJob = new ProgressChannel(job);
+        var progress = new ProgressChannel(job);
 
-        try (var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
-                var _ = queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})) {
-            assertThat(copyJob.read())
+        try (var _ = queue.acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+                var _ = queue.acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {})) {
+            assertThat(progress.read())
                     .asString(StandardCharsets.UTF_8)
                     .contains("waitingFor", "resyncs");
             assertThat(copyDirectory).doesNotExist();
         }
 
         var output = new StringBuilder();
-        for (var line = copyJob.read(); line.length > 0; line = copyJob.read()) {
+        for (var line = progress.read(); line.length > 0; line = progress.read()) {
             output.append(new String(line, StandardCharsets.UTF_8));
         }
         assertThat(output).contains("\"bytes\":" + (8L << 40)).doesNotContain("error");

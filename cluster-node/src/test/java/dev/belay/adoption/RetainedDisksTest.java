@@ -53,7 +53,7 @@ class RetainedDisksTest {
     }
 
     @Test
-    void supersedesOriginalFilesButNotReleasedCopies() {
+    void supersedesFilesOnlyIfSpecUsesAnOriginalPath() {
         assertThat(retainedDisks.supersedesFilesOf(specWithFiles("/moved", "/data"))).isTrue();
         assertThat(
                         retainedDisks.supersedesFilesOf(
@@ -70,7 +70,7 @@ class RetainedDisksTest {
 
     @Test
     void rejectsDefinitionThatOmitsRetainedDisk() {
-        assertThatThrownBy(() -> retainedDisks.requireAllIn(specWithFiles("/root", "/other")))
+        assertThatThrownBy(() -> retainedDisks.requireAllOriginalsIn(specWithFiles("/root", "/other")))
                 .hasMessageContaining("removed.xml");
     }
 }

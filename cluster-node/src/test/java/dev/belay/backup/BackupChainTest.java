@@ -16,15 +16,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class BackupChainTest {
-    @TempDir private Path target;
+    @TempDir private Path backupRoot;
 
-    private BackupDirectory backup(int number) {
-        return new BackupDirectory(target.resolve("web-" + number));
+    private BackupDirectory backupDirectory(int number) {
+        return new BackupDirectory(backupRoot.resolve("web-" + number));
     }
 
-    private Optional<String> save(int number, int keepCount) throws IOException {
+    private Optional<String> createBackup(int number, int keepCount) throws IOException {
         var writer =
-                new TestBackups(target)
+                new TestBackups(backupRoot)
                         .begin(
                                 "web-" + number,
                                 TestBackups.context("a", "web1", "manual"),
@@ -40,54 +40,54 @@ class BackupChainTest {
     void neitherRetentionNorRemovalBreaksAChain() throws IOException {
         var random = new Random(50);
         for (int number = 0; number < 60; number++) {
-            assertThat(save(number, 4)).isEmpty();
-            var backups = BackupDirectory.listIn(target);
+            assertThat(createBackup(number, 4)).isEmpty();
+            var backups = BackupDirectory.listIn(backupRoot);
             if (number > 20 && random.nextInt(3) == 0) {
                 BackupChain.remove(backups.get(random.nextInt(backups.size())), RemovalGuard.NONE);
             }
-            assertThat(BackupDirectory.listIn(target))
+            assertThat(BackupDirectory.listIn(backupRoot))
                     .allSatisfy(backup ->
-                            assertThat(BackupVerification.of(backup, _ -> {}).problems())
+                            assertThat(BackupVerification.verify(backup, _ -> {}).problems())
                                     .isEmpty());
             if (number >= 3 && number <= 20) {
                 assertThat(backups).hasSizeBetween(4, 7);
-                assertThat(backup(number).parent().isPresent()).isEqualTo(number % 4 != 0);
+                assertThat(backupDirectory(number).parentBackup().isPresent()).isEqualTo(number % 4 != 0);
             }
         }
     }
 
     @Test
-    void deletesRemovedParentOnlyWhenItsLastChildIsRemoved() throws IOException {
-        save(1, 0);
-        save(2, 0);
+    void keepsFilesOfRemovedParentUntilLastChildIsRemoved() throws IOException {
+        createBackup(1, 0);
+        createBackup(2, 0);
 
-        BackupChain.remove(backup(1), RemovalGuard.NONE);
-        assertThat(backup(1).path()).exists();
-        BackupChain.remove(backup(2), RemovalGuard.NONE);
-        assertThat(target).isEmptyDirectory();
+        BackupChain.remove(backupDirectory(1), RemovalGuard.NONE);
+        assertThat(backupDirectory(1).path()).exists();
+        BackupChain.remove(backupDirectory(2), RemovalGuard.NONE);
+        assertThat(backupRoot).isEmptyDirectory();
     }
 
     @Test
     void reportsDamagedAncestorAndStartsNewChain() throws IOException {
-        save(1, 0);
-        save(2, 0);
-        var image = backup(1).path().resolve("root.qcow2");
+        createBackup(1, 0);
+        createBackup(2, 0);
+        var image = backupDirectory(1).path().resolve("root.qcow2");
         var bytes = Files.readAllBytes(image);
         bytes[500] = 1;
         Files.write(image, bytes);
 
-        assertThat(BackupVerification.verifyImage(backup(2).path().resolve("root.qcow2"), _ -> {}))
+        assertThat(BackupVerification.verifyImage(backupDirectory(2).path().resolve("root.qcow2"), _ -> {}))
                 .get()
                 .asString()
                 .contains("web-1");
-        assertThat(save(3, 0)).get().asString().contains("web-1", "full backup");
-        assertThat(backup(3).parent()).isEmpty();
+        assertThat(createBackup(3, 0)).get().asString().contains("web-1", "full backup");
+        assertThat(backupDirectory(3).parentBackup()).isEmpty();
     }
 
     @Test
     void verificationOutputShowsWaitReasonBeforeResult() throws IOException {
-        save(1, 0);
-        Files.writeString(backup(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
+        createBackup(1, 0);
+        Files.writeString(backupDirectory(1).path().resolve("root.qcow2"), "x", StandardOpenOption.APPEND);
         var store =
                 new LocalBackupStore((_, waitListener, work) -> {
                     waitListener.accept("disk copies");
@@ -95,7 +95,7 @@ class BackupChainTest {
                 });
 
         var output = new ByteArrayOutputStream();
-        try (var job = store.verify(backup(1).path().toString()).toCompletableFuture().join()) {
+        try (var job = store.verify(backupDirectory(1).path().toString()).toCompletableFuture().join()) {
             for (var line = job.read(); line.length > 0; line = job.read()) {
                 output.write(line);
             }
@@ -108,41 +108,41 @@ class BackupChainTest {
 
     @Test
     void keepsParentOfBackupWithUnreadableManifest() throws IOException {
-        save(1, 0);
-        save(2, 0);
+        createBackup(1, 0);
+        createBackup(2, 0);
         Files.writeString(
-                backup(2).path().resolve("root.qcow2"),
+                backupDirectory(2).path().resolve("root.qcow2"),
                 "../web-1/root.qcow2",
                 StandardOpenOption.APPEND);
-        Files.writeString(backup(2).path().resolve(BackupDirectory.MANIFEST_FILE), "{");
+        Files.writeString(backupDirectory(2).path().resolve(BackupDirectory.MANIFEST_FILE), "{");
 
-        save(3, 1);
-        save(4, 1);
-        BackupChain.remove(backup(1), RemovalGuard.NONE);
+        createBackup(3, 1);
+        createBackup(4, 1);
+        BackupChain.remove(backupDirectory(1), RemovalGuard.NONE);
 
-        assertThat(backup(1).path()).exists();
-        assertThat(backup(3).path()).doesNotExist();
+        assertThat(backupDirectory(1).path()).exists();
+        assertThat(backupDirectory(3).path()).doesNotExist();
         assertThatThrownBy(() ->
                         new LocalBackupStore()
-                                .remove(backup(2).path().toString())
+                                .remove(backupDirectory(2).path().toString())
                                 .toCompletableFuture()
                                 .join())
                 .hasMessageContaining("Nothing was removed");
     }
 
     @Test
-    void doesNotPruneChainPinnedDuringBackup() throws IOException {
-        save(1, 0);
-        save(2, 0);
+    void doesNotPruneChainWhileItIsInUse() throws IOException {
+        createBackup(1, 0);
+        createBackup(2, 0);
         var writer =
-                new TestBackups(target)
+                new TestBackups(backupRoot)
                         .begin("web-3", TestBackups.context("a", "web1", "manual"), 1);
         writer.complete(512, _ -> {});
 
-        var pruned = writer.prune((_, removal) -> removal.run(Set.of(backup(2).path().toString())));
+        var pruneResult = writer.prune((_, removal) -> removal.run(Set.of(backupDirectory(2).path().toString())));
 
-        assertThat(pruned.warnings()).singleElement().asString().contains("web-2", "still needs");
-        assertThat(BackupDirectory.listIn(target)).hasSize(3);
+        assertThat(pruneResult.warnings()).singleElement().asString().contains("web-2", "still needs");
+        assertThat(BackupDirectory.listIn(backupRoot)).hasSize(3);
         assertThat(writer.prune(RemovalGuard.NONE).removed()).containsExactly("web-1", "web-2");
     }
 }

@@ -29,59 +29,59 @@ class BackupSeriesTest {
 
     @Test
     void keepsBackupsFromAnotherClusterOrVmOrSeries() throws IOException {
-        backups.save("cluster", TestBackups.context("b", "web1", "daily"), 0);
-        backups.save("namesake", TestBackups.context("a", "web0", "daily"), 0);
-        backups.save("manual", TestBackups.context("a", "web1", "manual"), 0);
-        backups.save("old", CONTEXT, 0);
+        backups.saveAndPrune("cluster", TestBackups.context("b", "web1", "daily"), 0);
+        backups.saveAndPrune("namesake", TestBackups.context("a", "web0", "daily"), 0);
+        backups.saveAndPrune("manual", TestBackups.context("a", "web1", "manual"), 0);
+        backups.saveAndPrune("old", CONTEXT, 0);
 
-        assertThat(backups.save("new", CONTEXT, 1).removed()).containsExactly("old");
-        assertThat(backups.names()).containsExactly("cluster", "manual", "namesake", "new");
+        assertThat(backups.saveAndPrune("new", CONTEXT, 1).removed()).containsExactly("old");
+        assertThat(backups.backupNames()).containsExactly("cluster", "manual", "namesake", "new");
     }
 
     @Test
     void prunesBySequenceRegardlessOfTimestamps() throws IOException {
         for (var name : List.of("web-2099", "web-2030", "web-1970", "web-1970")) {
-            backups.save(name, CONTEXT, 2);
+            backups.saveAndPrune(name, CONTEXT, 2);
         }
-        assertThat(backups.names()).containsExactly("web-1970", "web-1970-2");
+        assertThat(backups.backupNames()).containsExactly("web-1970", "web-1970-2");
     }
 
     @Test
     void slowBackupDoesNotPruneLaterBackup() throws IOException {
         var slowWriter = backups.begin("slow", CONTEXT, 1);
-        backups.save("later", CONTEXT, 1);
+        backups.saveAndPrune("later", CONTEXT, 1);
         slowWriter.complete(512, _ -> {});
         assertThat(slowWriter.prune(RemovalGuard.NONE).removed()).isEmpty();
     }
 
     @Test
     void truncatedBackupDoesNotCountTowardRetention() throws IOException {
-        backups.save("good", CONTEXT, 0);
-        backups.save("truncated", CONTEXT, 0);
+        backups.saveAndPrune("good", CONTEXT, 0);
+        backups.saveAndPrune("truncated", CONTEXT, 0);
         Files.writeString(target.resolve("truncated/root.qcow2"), "");
-        var pruned = backups.save("new", CONTEXT, 2);
-        assertThat(pruned.removed()).isEmpty();
-        assertThat(pruned.warnings()).singleElement().asString().contains("truncated is damaged");
+        var pruneResult = backups.saveAndPrune("new", CONTEXT, 2);
+        assertThat(pruneResult.removed()).isEmpty();
+        assertThat(pruneResult.warnings()).singleElement().asString().contains("truncated is damaged");
     }
 
     @Test
-    void doesNotPruneRenamedOrModifiedOrProtectedBackups(@TempDir Path otherDirectory)
+    void keepsRenamedModifiedAndProtectedBackups(@TempDir Path otherDirectory)
             throws IOException {
         for (var name : List.of("a", "b", "c")) {
-            backups.save(name, CONTEXT, 0);
+            backups.saveAndPrune(name, CONTEXT, 0);
         }
         Files.move(target.resolve("a"), target.resolve("before-upgrade"));
         Files.writeString(target.resolve("b/notes.txt"), "mine");
         var link = Files.createSymbolicLink(otherDirectory.resolve("link"), target);
-        var pruned = backups.save("new", CONTEXT, 1, link.resolve("c").toString(), "/not/here");
-        assertThat(backups.names()).containsExactly("b", "before-upgrade", "c", "new");
-        assertThat(pruned.warnings()).hasSize(2);
+        var pruneResult = backups.saveAndPrune("new", CONTEXT, 1, link.resolve("c").toString(), "/not/here");
+        assertThat(backups.backupNames()).containsExactly("b", "before-upgrade", "c", "new");
+        assertThat(pruneResult.warnings()).hasSize(2);
     }
 
     @Test
-    void prunesBackupWithoutManifestOnlyIfJournalListsIt() throws IOException {
+    void backupWithoutManifestIsPrunedOnlyIfJournalListsIt() throws IOException {
         for (var name : List.of("first", "a-second", "unknown")) {
-            backups.save(name, CONTEXT, 0);
+            backups.saveAndPrune(name, CONTEXT, 0);
             Files.delete(target.resolve(name).resolve(BackupDirectory.MANIFEST_FILE));
         }
         var context =
@@ -92,15 +92,15 @@ class BackupSeriesTest {
                         List.of(),
                         List.of("first", "a-second"),
                         List.of());
-        var pruned = backups.save("new", context, 2);
-        assertThat(pruned.removed()).containsExactly("first");
-        assertThat(pruned.warnings()).singleElement().asString().contains("1 older");
+        var pruneResult = backups.saveAndPrune("new", context, 2);
+        assertThat(pruneResult.removed()).containsExactly("first");
+        assertThat(pruneResult.warnings()).singleElement().asString().contains("1 older");
     }
 
     @Test
-    void restoredVmContinuesSeriesAfterSourceIsPruned() throws IOException {
-        backups.save("1", CONTEXT, 0);
-        backups.save("2", CONTEXT, 0);
+    void restoredVmContinuesSeriesAfterItsSourceBackupIsPruned() throws IOException {
+        backups.saveAndPrune("1", CONTEXT, 0);
+        backups.saveAndPrune("2", CONTEXT, 0);
         var restoredContext =
                 new BackupContext(
                         "a",
@@ -109,8 +109,8 @@ class BackupSeriesTest {
                         List.of(target + "/1/root.qcow2"),
                         List.of(),
                         List.of());
-        assertThat(backups.save("3", restoredContext, 2).removed()).containsExactly("1");
-        assertThat(backups.save("4", restoredContext, 2).removed()).containsExactly("2");
+        assertThat(backups.saveAndPrune("3", restoredContext, 2).removed()).containsExactly("1");
+        assertThat(backups.saveAndPrune("4", restoredContext, 2).removed()).containsExactly("2");
     }
 
     @Test
@@ -122,12 +122,12 @@ class BackupSeriesTest {
         assertThat(series.removeAbandoned(Instant.now())).isEmpty();
         assertThat(series.removeAbandoned(Instant.now().plus(Duration.ofDays(1))))
                 .containsExactly("ours.unfinished");
-        assertThat(backups.names()).containsExactly("theirs.unfinished");
+        assertThat(backups.backupNames()).containsExactly("theirs.unfinished");
     }
 
     @Test
-    void verificationDetectsBitFlipsAndToleratesCorruptManifest() throws IOException {
-        backups.save("b", CONTEXT, 0);
+    void verificationDetectsEveryBitFlipOutsideManifest() throws IOException {
+        backups.saveAndPrune("b", CONTEXT, 0);
         var backup = new BackupDirectory(target.resolve("b"));
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
@@ -136,7 +136,7 @@ class BackupSeriesTest {
             var corrupted = original.clone();
             corrupted[random.nextInt(corrupted.length)] ^= (byte) (1 << random.nextInt(8));
             Files.write(file, corrupted);
-            var result = BackupVerification.of(backup, _ -> {}).result();
+            var result = BackupVerification.verify(backup, _ -> {}).result();
             assertThat(result)
                     .isIn(
                             BackupVerification.Integrity.DAMAGED,
@@ -145,7 +145,7 @@ class BackupSeriesTest {
                                     : BackupVerification.Integrity.DAMAGED);
             Files.write(file, original);
         }
-        assertThat(BackupVerification.of(backup, _ -> {}).result())
+        assertThat(BackupVerification.verify(backup, _ -> {}).result())
                 .isEqualTo(BackupVerification.Integrity.INTACT);
         assertThat(backup.specification().orElseThrow().at("/disks/0/sizeMiB").asInt())
                 .isEqualTo(64);
@@ -157,15 +157,15 @@ class BackupSeriesTest {
         Files.writeString(writer.imagePath("root"), "other data", StandardOpenOption.APPEND);
         writer.complete(512, _ -> {});
         for (var day : List.of("fri", "sat", "sun")) {
-            backups.save(day, CONTEXT, 2);
+            backups.saveAndPrune(day, CONTEXT, 2);
         }
-        assertThat(backups.names()).containsExactly("running", "sun");
+        assertThat(backups.backupNames()).containsExactly("running", "sun");
     }
 
     @Test
     void restoredVmContinuesSeriesInEveryTarget(@TempDir Path offsite) throws IOException {
-        backups.save("old", CONTEXT, 0);
-        new TestBackups(offsite).save("copy", CONTEXT, 0);
+        backups.saveAndPrune("old", CONTEXT, 0);
+        new TestBackups(offsite).saveAndPrune("copy", CONTEXT, 0);
         var restoredContext =
                 new BackupContext(
                         "a",
@@ -175,6 +175,6 @@ class BackupSeriesTest {
                         List.of(),
                         List.of());
 
-        assertThat(backups.save("new", restoredContext, 1).removed()).containsExactly("old");
+        assertThat(backups.saveAndPrune("new", restoredContext, 1).removed()).containsExactly("old");
     }
 }

@@ -22,9 +22,9 @@ public record TestBackups(Path target) {
             {"name": "web", "memoryMiB": 64, "disks": [{"name": "root", "kind": "MIRRORED", "image": "root.qcow2", "format": "qcow2", "sizeMiB": 0}]}
             """;
 
-    public static BackupContext context(String cluster, String vmId, String series) {
+    public static BackupContext context(String clusterId, String vmId, String series) {
         return new BackupContext(
-                cluster, vmId, new BackupOptions(series, false), List.of(), List.of(), List.of());
+                clusterId, vmId, new BackupOptions(series, false), List.of(), List.of(), List.of());
     }
 
     public BackupWriter begin(
@@ -39,14 +39,14 @@ public record TestBackups(Path target) {
                                 keepCount,
                                 Set.of(protectedDirectories)),
                         Optional.of(context));
-        writer.assignSequence();
+        writer.assignSequenceNumber();
         Files.write(
                 writer.imagePath("root"),
                 ByteBuffer.allocate(512).putInt(0x514649fb).putLong(24, 64 << 20).array());
         return writer;
     }
 
-    public BackupSeries.PruneResult save(
+    public BackupSeries.PruneResult saveAndPrune(
             String name, BackupContext context, int keepCount, String... protectedDirectories)
             throws IOException {
         var writer = begin(name, context, keepCount, protectedDirectories);
@@ -55,7 +55,7 @@ public record TestBackups(Path target) {
         return writer.prune(RemovalGuard.NONE);
     }
 
-    public List<String> names() throws IOException {
+    public List<String> backupNames() throws IOException {
         return new BackupDirectory(target).fileNames();
     }
 }

@@ -50,11 +50,11 @@ class CliAuthenticationTest {
     }
 
     /** Records the Authorization header of each request, and responds with an empty VM list. */
-    private static final class RecordingServer implements AutoCloseable {
+    private static final class RecordingNode implements AutoCloseable {
         private final HttpServer server;
         private final Set<String> authHeaders = ConcurrentHashMap.newKeySet();
 
-        RecordingServer() throws IOException {
+        RecordingNode() throws IOException {
             server =
                     HttpServer.create(
                             new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -91,7 +91,7 @@ class CliAuthenticationTest {
     @Test
     void readsTokenFromOptionOrEnvironment() throws IOException {
         var tokenFile = Files.writeString(directory.resolve("token"), TOKEN + "\n");
-        try (var node = new RecordingServer()) {
+        try (var node = new RecordingNode()) {
             var listCommand = "vm list --api " + node.uri();
             assertThat(runCli(listCommand + " --token-file " + tokenFile)).isZero();
             assertThat(node.drainAuthHeaders()).containsExactly("Bearer " + TOKEN);
@@ -120,7 +120,7 @@ class CliAuthenticationTest {
     void sendsTokenOnlyToExplicitlyConfiguredNode() throws IOException {
         environment.put("BELAY_TOKEN", TOKEN);
         environment.put("BELAY_LAB_HOME", directory.toString());
-        try (var node = new RecordingServer()) {
+        try (var node = new RecordingNode()) {
             Files.createDirectories(directory.resolve("small"));
             Files.writeString(
                     directory.resolve("small/lab.json"),
@@ -136,7 +136,7 @@ class CliAuthenticationTest {
 
     @Test
     void reportsInvalidTokenWithoutSendingOrPrintingIt() throws IOException {
-        try (var node = new RecordingServer()) {
+        try (var node = new RecordingNode()) {
             var listCommand = "vm list --api " + node.uri();
             assertThat(runCli(listCommand + " --token-file " + directory.resolve("none")))
                     .isEqualTo(1);
@@ -152,7 +152,7 @@ class CliAuthenticationTest {
     @Test
     void connectsOverHttpsOnlyIfCertificateIsTrusted() throws IOException {
         var selfSigned = TestCertificate.generate(directory);
-        var tls = ServerCertificate.read(selfSigned.certificate(), selfSigned.key());
+        var tls = ServerCertificate.loadSslContext(selfSigned.certificate(), selfSigned.key());
         try (var node = new TestNode(new SharedTokenAuth(Optional.empty()), Optional.of(tls))) {
             var listCommand = "server list --api " + node.uri();
             assertThat(node.uri()).hasScheme("https");

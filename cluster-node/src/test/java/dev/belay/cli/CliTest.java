@@ -47,7 +47,7 @@ import picocli.CommandLine.Command;
 @Timeout(300)
 class CliTest {
     private final TestNode node = new TestNode();
-    private final Socket boundSocket = new Socket();
+    private final Socket closedPortReservation = new Socket();
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
 
@@ -60,13 +60,13 @@ class CliTest {
     @BeforeEach
     void writeSpec() throws IOException {
         specFile =
-                Files.writeString(directory.resolve("web.json"), TestNode.spec("web")).toString();
+                Files.writeString(directory.resolve("web.json"), TestNode.validVmSpec("web")).toString();
     }
 
     @AfterEach
     void close() throws IOException {
         node.close();
-        boundSocket.close();
+        closedPortReservation.close();
     }
 
     @Test
@@ -116,7 +116,7 @@ class CliTest {
         assertThat(belay("vm create --if-missing --wait -f " + specFile)).isZero();
         assertThat(out()).startsWith("web: Running");
 
-        Files.writeString(Path.of(specFile), TestNode.spec("web").replace("128", "256"));
+        Files.writeString(Path.of(specFile), TestNode.validVmSpec("web").replace("128", "256"));
         assertThat(belay("vm create --if-missing -f " + specFile)).isEqualTo(1);
         assertThat(err()).contains("memoryMiB is 128", "256");
     }
@@ -169,7 +169,7 @@ class CliTest {
     }
 
     @Test
-    void drillPrintsForecastAndMeasurement() {
+    void failoverDrillPrintsForecastAndMeasurement() {
         belay("vm create -f " + specFile);
 
         assertThat(belay("drill alpha")).isZero();
@@ -183,7 +183,7 @@ class CliTest {
     @Test
     void rejectsBackupThatIsTruncatedOrFromNewerRelease() throws IOException {
         var file = directory.resolve("vm.json");
-        var completeSpec = TestNode.spec("web");
+        var completeSpec = TestNode.validVmSpec("web");
         for (var damagedSpec : List.of("", completeSpec.substring(0, 30))) {
             Files.writeString(file, damagedSpec);
             assertThat(belay("vm restore " + directory)).isEqualTo(1);
@@ -203,7 +203,7 @@ class CliTest {
         Files.writeString(
                 directory.resolve("vm.json"),
                 "{\"cdroms\": [{\"name\": \"cd\", \"image\": \"drivers\"}],"
-                        + TestNode.spec("web").substring(1));
+                        + TestNode.validVmSpec("web").substring(1));
 
         assertThat(belay("vm restore " + directory)).isZero();
         assertThat(err()).contains("WARNING", "empty CD drives", "drivers");
@@ -213,9 +213,9 @@ class CliTest {
     void rejectsDamagedBackupAndSuggestsLastIntactBackup() throws IOException {
         var backups = new TestBackups(directory);
         for (var name : List.of("old", "good", "bad")) {
-            backups.save(name, TestBackups.context("a", "1", "daily"), 0);
+            backups.saveAndPrune(name, TestBackups.context("a", "1", "daily"), 0);
         }
-        backups.save("foreign", TestBackups.context("b", "2", "daily"), 0);
+        backups.saveAndPrune("foreign", TestBackups.context("b", "2", "daily"), 0);
         Files.write(directory.resolve("bad/root.qcow2"), new byte[512]);
         belay("vm create -f " + specFile);
 
@@ -233,8 +233,8 @@ class CliTest {
     }
 
     @Test
-    void verifyReportsEmptyBackupDirectoryAsDamaged() throws IOException {
-        new TestBackups(directory).save("good", TestBackups.context("a", "1", "daily"), 0);
+    void backupVerificationReportsEmptyDirectoryAsDamaged() throws IOException {
+        new TestBackups(directory).saveAndPrune("good", TestBackups.context("a", "1", "daily"), 0);
         Files.createDirectory(directory.resolve("notes"));
         Files.copy(directory.resolve("good/vm.json"), directory.resolve("vm.json"));
         assertThat(belay("vm backup verify " + directory)).isZero();
@@ -247,10 +247,10 @@ class CliTest {
     }
 
     @Test
-    void replaceRejectsBackupOfAnotherClusterAndSpecWithEmptyDisk() throws IOException {
+    void replaceOptionRejectsBackupFromOtherClusterAndSpecWithoutImage() throws IOException {
         var backups = new TestBackups(directory);
-        backups.save("ours", TestBackups.context("a", "1", "daily"), 0);
-        backups.save("foreign", TestBackups.context("b", "2", "daily"), 0);
+        backups.saveAndPrune("ours", TestBackups.context("a", "1", "daily"), 0);
+        backups.saveAndPrune("foreign", TestBackups.context("b", "2", "daily"), 0);
         var editedSpec =
                 Files.writeString(
                         directory.resolve("edited.json"),
@@ -346,7 +346,7 @@ class CliTest {
 
     @Test
     void stopsAndStartsAllVms() throws IOException {
-        var mailSpec = Files.writeString(directory.resolve("mail.json"), TestNode.spec("mail"));
+        var mailSpec = Files.writeString(directory.resolve("mail.json"), TestNode.validVmSpec("mail"));
         belay("vm create -f " + specFile);
         belay("vm create -f " + mailSpec);
 
@@ -362,7 +362,7 @@ class CliTest {
         belay("vm create --no-start -f " + specFile);
         assertThat(belay("vm change web --memory 256 --cpus 2 --json")).isZero();
         assertThat(out()).contains("\"memoryMiB\":256", "\"cpus\":2");
-        var file = Files.writeString(directory.resolve("new.json"), TestNode.spec("web"));
+        var file = Files.writeString(directory.resolve("new.json"), TestNode.validVmSpec("web"));
         assertThat(belay("vm change --json -f " + file)).isZero();
         assertThat(out()).contains("\"memoryMiB\":128", "\"cpus\":1");
         assertThat(belay("vm change web")).isEqualTo(2);
@@ -385,26 +385,26 @@ class CliTest {
     }
 
     @Test
-    void listShowsUnhealthyGuest() {
+    void vmListShowsUnhealthyGuest() {
         belay("vm create -f " + specFile);
         var web = new VmName("web");
-        var runRight = ((VmState.Running) node.cluster.vms().getFirst()).runRight();
-        node.cluster.tell(
-                web, new VmInput.GuestHealthReported(runRight, Optional.of("kernel panic")));
+        var replicaId = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
+        node.cluster.deliver(
+                web, new VmInput.GuestHealthReported(replicaId, Optional.of("kernel panic")));
 
         assertThat(belay("vm list")).isZero();
         assertThat(out()).contains("web: kernel panic");
     }
 
     @Test
-    void listShowsStartQueuePosition() {
+    void vmListShowsStartQueuePosition() {
         node.cluster.executesActions = false;
         belay("vm create -f " + specFile);
         var web = new VmName("web");
         node.cluster.progressEstimates = new ProgressEstimates(Map.of(web, 3), Map.of());
         assertThat(belay("vm list")).isZero();
         assertThat(out()).doesNotContain("no. 3");
-        node.cluster.tell(
+        node.cluster.deliver(
                 web,
                 new VmInput.Reserved(new ServerName("alpha"), new Incarnation(1), new Epoch(1)));
 
@@ -439,7 +439,7 @@ class CliTest {
         assertThat(belay("vm protect web --level system --wait")).isZero();
         assertThat(out()).startsWith("web: Lockstep");
         assertThat(belay("vm switchover web")).isZero();
-        node.cluster.tell(new VmName("web"), new VmInput.BackOffElapsed(new Epoch(2)));
+        node.cluster.deliver(new VmName("web"), new VmInput.BackOffElapsed(new Epoch(2)));
         assertThat(belay("vm list")).isZero();
         assertThat(out()).contains("SYSTEM  RUNNING  Lockstep", "beta     alpha");
         assertThat(belay("vm protect web --level restart --wait")).isZero();
@@ -453,7 +453,7 @@ class CliTest {
     }
 
     @Test
-    void protectDoesNotWaitForStoppedVm() {
+    void protectCommandDoesNotWaitForStoppedVm() {
         belay("vm create --no-start -f " + specFile);
 
         assertThat(belay("vm protect web --level system --wait")).isZero();
@@ -517,7 +517,7 @@ class CliTest {
     }
 
     @Test
-    void createPrintsServerWarnings() {
+    void vmCreatePrintsServerWarnings() {
         node.cluster.eligibilityWarnings = List.of("Its bridge 'br0' has STP on");
 
         assertThat(belay("vm create --wait -f " + specFile)).isZero();
@@ -717,7 +717,7 @@ class CliTest {
     }
 
     @Test
-    void disarmsAndArmsCluster() {
+    void disarmsAndArmsAutomaticFailover() {
         assertThat(execute(out, "disarm", "--for", "30m", "--reason", "new switch")).isZero();
         assertThat(out())
                 .startsWith("DISARMED until 2026-11-01T12:30:00Z by ")
@@ -880,7 +880,7 @@ class CliTest {
     }
 
     @Test
-    void showCommandExplainsDefaultsOfUnsetFields() throws IOException {
+    void vmShowExplainsDefaultsOfUnsetFields() throws IOException {
         var yaml =
                 Files.writeString(
                         directory.resolve("db.yaml"),
@@ -973,13 +973,13 @@ class CliTest {
 
     /** Returns a port that is bound but not listening. */
     private int closedPort() throws IOException {
-        boundSocket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
-        return boundSocket.getLocalPort();
+        closedPortReservation.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        return closedPortReservation.getLocalPort();
     }
 
     @Test
     void screenshotReportsUnwritableFile() {
-        node.cluster.guestOutput = Optional.of("screenshot");
+        node.cluster.streamOutput = Optional.of("screenshot");
         belay("vm create -f " + specFile);
         var file = directory.resolve("missing/web.png");
 

@@ -50,7 +50,7 @@ class ConfigFileTest {
         return ConfigFile.read(Files.writeString(directory.resolve("belay.conf"), text, charset));
     }
 
-    private List<String> errors(String text) {
+    private List<String> errorsIn(String text) {
         return assertThrows(InvalidConfigException.class, () -> read(text)).errors();
     }
 
@@ -92,7 +92,7 @@ class ConfigFileTest {
                 "fencing.agents.bravo { program = /bin/true, timeout = 60 } | use 60s"
             })
     void rejectsInvalidValueAndSuggestsCorrection(String setting, String suggestion) {
-        assertThat(errors(THREE_NODE_CONFIG.formatted(setting)))
+        assertThat(errorsIn(THREE_NODE_CONFIG.formatted(setting)))
                 .singleElement()
                 .asString()
                 .startsWith("line 3: ")
@@ -107,7 +107,7 @@ class ConfigFileTest {
         "detour.trust-after = \"45 seconds\", detour.trust-after, 45000",
         "lease.margin = 0, lease.margin, 0"
     })
-    void readsDurationWithoutUnitAsMilliseconds(String setting, String key, long millis)
+    void durationUnitDefaultsToMilliseconds(String setting, String key, long millis)
             throws IOException {
         assertThat(
                         read(THREE_NODE_CONFIG.formatted(setting))
@@ -143,7 +143,7 @@ class ConfigFileTest {
         var agentTemplate =
                 "fencing.agents.bravo { program = /bin/true, options {\n password = %s\n } }";
 
-        assertThat(errors(THREE_NODE_CONFIG.formatted(agentTemplate.formatted(password))))
+        assertThat(errorsIn(THREE_NODE_CONFIG.formatted(agentTemplate.formatted(password))))
                 .singleElement()
                 .asString()
                 .startsWith("line 4: put the value of 'password' in double quotes")
@@ -159,7 +159,7 @@ class ConfigFileTest {
 
     @Test
     void acceptsCommentsAndEmbeddedQuotes() throws IOException {
-        var config =
+        var configFile =
                 read(
                         THREE_NODE_CONFIG.formatted(
                                 """
@@ -168,7 +168,7 @@ class ConfigFileTest {
                                   node.data-dir = /srv/o'neill // where it is
                                 """));
 
-        assertThat(config.config().getString("belay.node.data-dir")).isEqualTo("/srv/o'neill");
+        assertThat(configFile.config().getString("belay.node.data-dir")).isEqualTo("/srv/o'neill");
     }
 
     static Stream<Arguments> invalidHocon() {
@@ -204,24 +204,24 @@ class ConfigFileTest {
 
     @ParameterizedTest
     @MethodSource("invalidHocon")
-    void reportsRootCauseOfSyntaxError(String text, String line, String cause) {
-        assertThat(errors(text)).first().asString().startsWith(line).contains(cause);
+    void reportsRootCauseOfSyntaxError(String text, String expectedLine, String expectedText) {
+        assertThat(errorsIn(text)).first().asString().startsWith(expectedLine).contains(expectedText);
     }
 
     @Test
     void rejectsUnusedSettingsOutsideBelayBlock() throws IOException {
         var validConfig = THREE_NODE_CONFIG.formatted("");
 
-        assertThat(errors("http.address = 0.0.0.0\n" + validConfig))
+        assertThat(errorsIn("http.address = 0.0.0.0\n" + validConfig))
                 .singleElement()
                 .asString()
                 .startsWith("line 1: 'http'")
                 .contains("outside belay { }");
-        assertThat(errors(validConfig + "nodes = 3\n"))
+        assertThat(errorsIn(validConfig + "nodes = 3\n"))
                 .singleElement()
                 .asString()
                 .contains("'nodes'");
-        assertThat(errors(validConfig.replace("belay", "Belay")))
+        assertThat(errorsIn(validConfig.replace("belay", "Belay")))
                 .anySatisfy(error -> assertThat(error).contains("mean belay?"));
 
         // A top-level key is allowed if it is used in a substitution or belongs to a library.
@@ -252,9 +252,9 @@ class ConfigFileTest {
                 "name = witness, address = 0.0.0.0, role = witness              | cannot connect to 0.0.0.0",
                 "name = witness, address = 127.0.0.1, role = witness            | loopback"
             })
-    void rejectsInvalidNodeEntry(String node, String cause) {
+    void rejectsInvalidNodeEntry(String node, String expectedText) {
         assertThat(
-                        errors(
+                        errorsIn(
                                 THREE_NODE_CONFIG
                                         .formatted("")
                                         .replace(
@@ -263,7 +263,7 @@ class ConfigFileTest {
                 .singleElement()
                 .asString()
                 .startsWith("line 7: ")
-                .contains(cause);
+                .contains(expectedText);
     }
 
     @Test
@@ -271,7 +271,7 @@ class ConfigFileTest {
         var text = THREE_NODE_CONFIG.formatted("").replaceAll("10\\.0\\.0\\.(..)", "\"fd00::$1\"");
 
         for (var variant : List.of(text, text.replaceAll("fd00::..", "[$0]"))) {
-            assertThat(read(variant).nodes().nodes())
+            assertThat(read(variant).nodeDirectory().nodes())
                     .extracting(Node::address)
                     .containsExactly("[fd00::11]", "[fd00::12]", "[fd00::13]");
         }
@@ -280,7 +280,7 @@ class ConfigFileTest {
     @Test
     void listsValidNamesWhenNodeNameIsUnknown() {
         assertThat(
-                        errors(
+                        errorsIn(
                                 THREE_NODE_CONFIG
                                         .formatted("")
                                         .replace("node.name = alpha", "node.name = alhpa")))
@@ -292,11 +292,11 @@ class ConfigFileTest {
 
     @Test
     void acceptsFenceAgentOfRemovedServer() throws IOException {
-        var config =
+        var configFile =
                 read(THREE_NODE_CONFIG.formatted("fencing.agents.old-one { program = /bin/true }"));
 
-        assertThat(config.fenceAgents().unknownServers()).containsExactly("old-one");
-        assertThat(config.fenceAgents().agents()).containsKey(new ServerName("old-one"));
+        assertThat(configFile.fenceAgents().unknownServers()).containsExactly("old-one");
+        assertThat(configFile.fenceAgents().agents()).containsKey(new ServerName("old-one"));
     }
 
     @Test
@@ -314,7 +314,7 @@ class ConfigFileTest {
 
     @Test
     void distinguishesEmptyFileFromMissingFile() {
-        assertThat(errors("\n"))
+        assertThat(errorsIn("\n"))
                 .anySatisfy(error -> assertThat(error).contains("belay.node.name"))
                 .anySatisfy(error -> assertThat(error).contains("belay.cluster.nodes is missing"));
         assertThat(
@@ -331,7 +331,7 @@ class ConfigFileTest {
     void reportsErrorsInIncludedFiles() throws IOException {
         Files.writeString(directory.resolve("port.conf"), "http.port = 7352\nhttp.prot = 1\n");
 
-        assertThat(errors(THREE_NODE_CONFIG.formatted("include \"port.conf\"")))
+        assertThat(errorsIn(THREE_NODE_CONFIG.formatted("include \"port.conf\"")))
                 .singleElement()
                 .asString()
                 .contains("port.conf, line 2", "belay.http.prot");

@@ -26,7 +26,7 @@ class EndpointSettingsTest {
                 belay.http { %s }
                 """
                         .formatted(httpSettings));
-        return NodeSettings.load(file).endpoint();
+        return NodeSettings.load(file).httpEndpoint();
     }
 
     private void assertRejected(String httpSettings, String... messageParts) {
@@ -36,12 +36,12 @@ class EndpointSettingsTest {
     }
 
     @Test
-    void nonLoopbackEndpointIsOpenUnlessTokenIsSet() throws IOException {
+    void nonLoopbackEndpointIsExposedUnlessTokenIsSet() throws IOException {
         var tokenFile = Files.writeString(directory.resolve("token"), "0123456789abcdef\n");
 
-        assertThat(load("").isOpenToAll()).isFalse();
-        assertThat(load("address = 0.0.0.0").isOpenToAll()).isTrue();
-        assertThat(load("address = 0.0.0.0, token-file = " + tokenFile).isOpenToAll()).isFalse();
+        assertThat(load("").isExposedWithoutToken()).isFalse();
+        assertThat(load("address = 0.0.0.0").isExposedWithoutToken()).isTrue();
+        assertThat(load("address = 0.0.0.0, token-file = " + tokenFile).isExposedWithoutToken()).isFalse();
     }
 
     @ParameterizedTest

@@ -66,10 +66,10 @@ class FenceAgentSettingsTest {
                 "program = /bin/true, timeout = 0s              | belay.fencing.agents.alpha.timeout",
                 "program = /bin/true, options { plug = [1, 2] } | belay.fencing.agents.alpha.options.plug"
             })
-    void rejectsInvalidSettingAndReportsItsPath(String agentConfig, String path) {
+    void rejectsInvalidSettingAndReportsItsPath(String agentConfig, String settingPath) {
         assertThatThrownBy(() -> load(agentConfig))
                 .isInstanceOf(InvalidConfigException.class)
-                .hasMessageContainingAll("node.conf", path);
+                .hasMessageContainingAll("node.conf", settingPath);
     }
 
     private FenceAgentSettings load(String agentConfig) throws IOException {

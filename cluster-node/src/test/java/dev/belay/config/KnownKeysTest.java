@@ -30,7 +30,7 @@ class KnownKeysTest {
             assertThat(
                             KnownKeys.typeOf(key)
                                     .orElseThrow()
-                                    .validate(defaults.getString("belay." + key)))
+                                    .findError(defaults.getString("belay." + key)))
                     .as(key)
                     .isEmpty();
         }

@@ -13,7 +13,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class NameResolutionCheckTest {
-    private static Optional<String> validate(Map<String, String> hosts, String... addresses) {
+    private static Optional<String> findProblem(Map<String, String> hosts, String... addresses) {
         var nodes =
                 Arrays.stream(addresses)
                         .map(address ->
@@ -27,29 +27,29 @@ class NameResolutionCheckTest {
                         .toList();
         return new NameResolutionCheck(
                         name -> Optional.ofNullable(hosts.get(name)).map(InetAddress::ofLiteral))
-                .validate(new NodeDirectory(nodes.getFirst().name(), nodes));
+                .findProblem(new NodeDirectory(nodes.getFirst().name(), nodes));
     }
 
     @Test
     void rejectsOwnNameThatResolvesToLoopback() {
         var debianHosts = Map.of("alpha", "127.0.1.1", "bravo", "10.0.0.12");
 
-        assertThat(validate(debianHosts, "alpha", "bravo"))
+        assertThat(findProblem(debianHosts, "alpha", "bravo"))
                 .hasValueSatisfying(
                         error -> assertThat(error).contains("alpha", "127.0.1.1", "/etc/hosts"));
-        assertThat(validate(debianHosts, "alpha", "10.0.0.12")).isPresent();
+        assertThat(findProblem(debianHosts, "alpha", "10.0.0.12")).isPresent();
     }
 
     @Test
     void acceptsRoutableAndUnresolvedNames() {
-        assertThat(validate(Map.of("alpha", "10.0.0.11"), "alpha", "bravo")).isEmpty();
-        assertThat(validate(Map.of(), "alpha", "bravo")).isEmpty();
-        assertThat(validate(Map.of("alpha", "127.0.1.1"), "10.0.0.11", "alpha")).isEmpty();
+        assertThat(findProblem(Map.of("alpha", "10.0.0.11"), "alpha", "bravo")).isEmpty();
+        assertThat(findProblem(Map.of(), "alpha", "bravo")).isEmpty();
+        assertThat(findProblem(Map.of("alpha", "127.0.1.1"), "10.0.0.11", "alpha")).isEmpty();
     }
 
     @Test
     void acceptsLoopbackAddressesInSingleMachineCluster() {
-        assertThat(validate(Map.of("alpha", "127.0.1.1"), "alpha")).isEmpty();
-        assertThat(validate(Map.of("alpha", "127.0.1.1"), "alpha", "127.0.0.2")).isEmpty();
+        assertThat(findProblem(Map.of("alpha", "127.0.1.1"), "alpha")).isEmpty();
+        assertThat(findProblem(Map.of("alpha", "127.0.1.1"), "alpha", "127.0.0.2")).isEmpty();
     }
 }

@@ -27,7 +27,7 @@ class BridgeCheckTest {
     }
 
     private static List<Finding> evaluate(Link... links) {
-        return BridgeCheck.evaluate(
+        return BridgeCheck.evaluateBridges(
                 new BridgeView(
                         List.of(links),
                         new TapNames("test"),
@@ -75,7 +75,7 @@ class BridgeCheckTest {
     }
 
     @Test
-    void ignoresInternalBridges() {
+    void ignoresBridgesCreatedByBelay() {
         assertThat(evaluate(bridge(7, "bly12abd123456", false)))
                 .extracting(Finding::description)
                 .singleElement()

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(300)
 class CheckRunnerTest {
     private static final Finding GOOD = Finding.good("a", "Passed.");
-    private static final Finding BAD = Finding.bad("b", "Failed.", "Fix the cause.");
+    private static final Finding BROKEN = Finding.broken("b", "Failed.", "Fix the cause.");
 
     private final List<String> reportedSlowChecks = new ArrayList<>();
 
@@ -37,8 +37,8 @@ class CheckRunnerTest {
                         runChecks(
                                 Duration.ofSeconds(10),
                                 new FakeCheck("a", () -> GOOD),
-                                new FakeCheck("b", () -> BAD)))
-                .containsExactly(BAD, GOOD);
+                                new FakeCheck("b", () -> BROKEN)))
+                .containsExactly(BROKEN, GOOD);
         assertThat(reportedSlowChecks).isEmpty();
     }
 
@@ -105,21 +105,21 @@ class CheckRunnerTest {
     @Test
     void reportsBusyMachineWhenMostChecksTimeOut() throws InterruptedException {
         var neverReleased = new CountDownLatch(1);
-        Supplier<Finding> hangingCheck =
+        Supplier<Finding> hangingBody =
                 () -> {
                     try {
                         neverReleased.await();
                     } catch (InterruptedException _) {
                         Thread.currentThread().interrupt();
                     }
-                    return BAD;
+                    return BROKEN;
                 };
 
         assertThat(
                         runChecks(
                                 Duration.ofMillis(50),
-                                new FakeCheck("disk", hangingCheck),
-                                new FakeCheck("clock", hangingCheck)))
+                                new FakeCheck("disk", hangingBody),
+                                new FakeCheck("clock", hangingBody)))
                 .singleElement()
                 .satisfies(finding -> {
                     assertThat(finding.verdict()).isEqualTo(Finding.Verdict.UNKNOWN);

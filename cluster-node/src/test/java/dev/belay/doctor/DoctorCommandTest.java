@@ -87,7 +87,7 @@ class DoctorCommandTest {
     }
 
     @Test
-    void missingConfigurationFailsOnlyIfExplicitlyRequested() {
+    void missingConfigFileIsErrorOnlyIfUserSpecifiedIt() {
         var file = directory.resolve("none.conf");
         assertThat(DoctorContext.read(file, false).configFindings())
                 .extracting(Finding::verdict)
@@ -103,7 +103,7 @@ class DoctorCommandTest {
         DoctorCommand.print(
                 printer,
                 List.of(
-                        Finding.bad("port 1", "Port is in use.", "Stop the process."),
+                        Finding.broken("port 1", "Port is in use.", "Stop the process."),
                         Finding.good("clock", "Synchronized.")));
         printer.flush();
         assertThat(out.toString().lines())

@@ -25,16 +25,16 @@ class HostChecksTest {
     private static final String ROOT_PROC_STATUS =
             "Name:\tjava\nUid:\t0\t0\t0\t0\nCapPrm:\t0\nCapEff:\t%s\nCapBnd:\t0\n";
 
-    private static ProcessPrivileges privileges(String capabilities) {
-        return ProcessPrivileges.parse(ROOT_PROC_STATUS.formatted(capabilities));
+    private static ProcessPrivileges rootPrivileges(String capabilityMask) {
+        return ProcessPrivileges.parse(ROOT_PROC_STATUS.formatted(capabilityMask));
     }
 
     @Test
     void reportsMissingCapabilitiesWhenRunAsRoot() {
-        assertThat(privileges("000001ffffffffff").evaluate().verdict()).isEqualTo(Verdict.GOOD);
-        assertThat(privileges("000001ffffffefff").evaluate().description())
+        assertThat(rootPrivileges("000001ffffffffff").evaluate().verdict()).isEqualTo(Verdict.GOOD);
+        assertThat(rootPrivileges("000001ffffffefff").evaluate().description())
                 .contains("missing: CAP_NET_ADMIN.");
-        assertThat(privileges("00000000a80425fb").evaluate().description())
+        assertThat(rootPrivileges("00000000a80425fb").evaluate().description())
                 .contains("missing", "CAP_NET_ADMIN, CAP_SYS_NICE");
     }
 
@@ -70,25 +70,25 @@ class HostChecksTest {
     }
 
     private static Finding evaluateWithoutKvm(String... cpuFlags) {
-        return VirtualizationCheck.evaluate(
+        return VirtualizationCheck.evaluateDeviceAccess(
                 new KvmState(false, false, true, Set.of(cpuFlags)), Optional.empty());
     }
 
     @Test
-    void missingKvmFailsOnlyIfSettingRequiresIt() {
+    void missingKvmFailsCheckOnlyIfSettingRequiresKvm() {
         var kvmState = new KvmState(false, true, true, Set.of());
         var hostCpuSetting = Optional.of("belay.qemu.cpu = host");
-        assertThat(VirtualizationCheck.evaluate(kvmState, hostCpuSetting).verdict())
+        assertThat(VirtualizationCheck.evaluateDeviceAccess(kvmState, hostCpuSetting).verdict())
                 .isEqualTo(Verdict.BAD);
-        assertThat(VirtualizationCheck.evaluate(kvmState, hostCpuSetting).description())
+        assertThat(VirtualizationCheck.evaluateDeviceAccess(kvmState, hostCpuSetting).description())
                 .contains("cannot start", "belay.qemu.cpu = host");
         assertThat(
-                        VirtualizationCheck.evaluate(
+                        VirtualizationCheck.evaluateDeviceAccess(
                                         new KvmState(false, true, false, Set.of()), hostCpuSetting)
                                 .verdict())
                 .isEqualTo(Verdict.UNKNOWN);
         assertThat(
-                        VirtualizationCheck.evaluate(
+                        VirtualizationCheck.evaluateDeviceAccess(
                                         new KvmState(true, true, false, Set.of()), hostCpuSetting)
                                 .verdict())
                 .isEqualTo(Verdict.GOOD);
@@ -96,10 +96,10 @@ class HostChecksTest {
 
     @Test
     void warnsAgainstSuspendingVirtualizedServer() {
-        assertThat(VirtualizationCheck.warnIfNested(Set.of("vmx", "hypervisor")))
+        assertThat(VirtualizationCheck.nestedVirtualizationWarning(Set.of("vmx", "hypervisor")))
                 .hasValueSatisfying(
                         finding -> assertThat(finding.remedy()).contains("Never suspend"));
-        assertThat(VirtualizationCheck.warnIfNested(Set.of("vmx"))).isEmpty();
+        assertThat(VirtualizationCheck.nestedVirtualizationWarning(Set.of("vmx"))).isEmpty();
     }
 
     @ParameterizedTest
@@ -196,8 +196,8 @@ class HostChecksTest {
 
         assertThat(RequiredProgramsCheck.evaluate(missingPrerequisites, true, Optional.empty()))
                 .containsExactly(
-                        Finding.bad("QEMU", "qemu-system is missing.", "Install it."),
-                        Finding.bad("ip", "ip is missing.", "Install iproute2."));
+                        Finding.broken("QEMU", "qemu-system is missing.", "Install it."),
+                        Finding.broken("ip", "ip is missing.", "Install iproute2."));
         assertThat(
                         RequiredProgramsCheck.evaluate(
                                         missingPrerequisites, false, Optional.empty())
@@ -207,7 +207,7 @@ class HostChecksTest {
     }
 
     @Test
-    void acceptsQemuReportedByRunningNode() {
+    void ignoresMissingQemuIfRunningNodeReportsQemuVersion() {
         var missingPrerequisites =
                 List.of(new MissingPrerequisite("QEMU", "qemu-system is missing.", "Install it."));
         assertThat(
@@ -223,7 +223,7 @@ class HostChecksTest {
     @Test
     void reportsUnhealthyComponents() {
         var findings =
-                HardwareHealthCheck.evaluate(
+                HardwareHealthCheck.toFindings(
                         List.of(
                                 new Component(
                                         Kind.DRIVE, "/dev/sda", Health.FAILED, "SMART failure"),
@@ -241,7 +241,7 @@ class HostChecksTest {
 
     @Test
     void sanitizesDescriptionToOneLine() {
-        var finding = Finding.bad("x", "a\n\tb \u001b[31m\u009b1m\u202e", "");
+        var finding = Finding.broken("x", "a\n\tb \u001b[31m\u009b1m\u202e", "");
         assertThat(finding.description()).isEqualTo("a b ?[31m?1m?");
     }
 }

@@ -71,17 +71,17 @@ class LocalNodeCheckTest {
 
     @Test
     void includesNodeExplanationWhenLockstepIsUnavailable() throws IOException {
-        var json = new ObjectMapper();
+        var mapper = new ObjectMapper();
         var finding =
                 LockstepCheck.evaluateNodeStatus(
-                        json.readTree(
+                        mapper.readTree(
                                 """
                                 {"lockstep": false, "explanation": "It is up. No VM runs in lockstep there: no room."}
                                 """));
         assertThat(finding.verdict()).isEqualTo(Verdict.POOR);
         assertThat(finding.description()).contains("no room");
         assertThat(
-                        LockstepCheck.evaluateNodeStatus(json.readTree("{\"lockstep\": null}"))
+                        LockstepCheck.evaluateNodeStatus(mapper.readTree("{\"lockstep\": null}"))
                                 .verdict())
                 .isEqualTo(Verdict.UNKNOWN);
     }

@@ -26,7 +26,7 @@ class NetworkChecksTest {
             new Node(new ServerName("bravo"), Role.SERVER, "127.0.0.1", 7355, true, "");
 
     @Test
-    void reportsMtuProblemOnlyIfSmallPacketsArrive() {
+    void reportsMtuProblemWhenOnlyLargePacketsAreLost() {
         assertThat(MtuCheck.evaluate(BRAVO, new ProbeResult(true, false, 9000)))
                 .hasValueSatisfying(finding -> {
                     assertThat(finding.description()).contains("9000 bytes");
@@ -39,7 +39,7 @@ class NetworkChecksTest {
     }
 
     @Test
-    void passesWhenPeerReceivesLargePackets() throws IOException {
+    void mtuCheckPassesWhenPeerReceivesLargePackets() throws IOException {
         try (var peer = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             var largestPacketSize = new AtomicInteger();
             Thread.ofVirtual().start(() -> replyToProbes(peer, largestPacketSize));
@@ -69,7 +69,7 @@ class NetworkChecksTest {
 
     /** Evaluates Docker's default rule set with an additional rule. */
     private static List<Finding> evaluateFirewall(String rule) {
-        return BridgeFirewallCheck.evaluate(
+        return BridgeFirewallCheck.evaluateRules(
                 """
                 table ip nat {
                 	chain POSTROUTING {

@@ -38,7 +38,7 @@ class PortChecksTest {
                 REQUIRED_PORTS,
                 List.of(lines).stream()
                         .flatMap(line ->
-                                LocalPortCheck.parseLine(
+                                LocalPortCheck.parseSsLine(
                                         line,
                                         pid ->
                                                 pid == 7
@@ -122,7 +122,7 @@ class PortChecksTest {
         "UNRESOLVED, UNRESOLVED, UNRESOLVED, UNRESOLVED, BAD,  Cannot resolve",
         "LOOPBACK, LOOPBACK, LOOPBACK, LOOPBACK, BAD,  loopback"
     })
-    void ratesPeerByPortStatuses(
+    void derivesVerdictFromStatusOfPeerPorts(
             PortStatus clusterPort,
             PortStatus livenessPort,
             PortStatus journalPort,
@@ -143,13 +143,13 @@ class PortChecksTest {
     @Test
     void distinguishesOpenFromClosedPort() throws IOException {
         var loopback = InetAddress.getLoopbackAddress();
-        try (var open = new ServerSocket(0, 1, loopback);
-                var closed = new Socket()) {
+        try (var listeningSocket = new ServerSocket(0, 1, loopback);
+                var boundSocket = new Socket()) {
             // Reserve the port without listening on it.
-            closed.bind(new InetSocketAddress(loopback, 0));
-            assertThat(ConnectivityCheck.probe("127.0.0.1", open.getLocalPort()))
+            boundSocket.bind(new InetSocketAddress(loopback, 0));
+            assertThat(ConnectivityCheck.probe("127.0.0.1", listeningSocket.getLocalPort()))
                     .isEqualTo(PortStatus.OPEN);
-            assertThat(ConnectivityCheck.probe("127.0.0.1", closed.getLocalPort()))
+            assertThat(ConnectivityCheck.probe("127.0.0.1", boundSocket.getLocalPort()))
                     .isEqualTo(PortStatus.REFUSED);
         }
     }

@@ -16,7 +16,7 @@ final class FakeFenceAgent {
      * Returns a script body that advertises the given actions in its metadata, and reports the
      * power status as off.
      */
-    static String bodySupporting(String... actions) {
+    static String bodyWithActions(String... actions) {
         return """
         case $action in
           metadata)
@@ -42,7 +42,7 @@ final class FakeFenceAgent {
 
     /** Writes the script. The body can read the requested action from {@code $action}. */
     static Path create(Path directory, String name, String body) {
-        return TestProgram.write(
+        return TestProgram.writeScript(
                 directory.resolve(name),
                 """
                 #!/bin/sh

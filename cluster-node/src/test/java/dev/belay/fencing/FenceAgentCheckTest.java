@@ -28,9 +28,9 @@ class FenceAgentCheckTest {
 
     @TempDir private Path directory;
 
-    private FenceAgentSettings agent(String name, String body) throws IOException {
+    private FenceAgentSettings fakeAgent(String name, String script) throws IOException {
         return new FenceAgentSettings(
-                FakeFenceAgent.create(directory, name, body).toString(),
+                FakeFenceAgent.create(directory, name, script).toString(),
                 TIMEOUT,
                 Map.of("ip", "10.0.0.9"));
     }
@@ -41,14 +41,14 @@ class FenceAgentCheckTest {
                 .toList();
     }
 
-    private static String standardAgentBody(String statusCommand) {
-        return FakeFenceAgent.bodySupporting("on", "off", "reboot", "status")
+    private static String standardAgentScript(String statusCommand) {
+        return FakeFenceAgent.bodyWithActions("on", "off", "reboot", "status")
                 .replace("exit 2", statusCommand);
     }
 
     @Test
     void invokesOnlyMetadataAndStatusActions() throws Exception {
-        var agent = agent("fence_test", standardAgentBody("exit 0"));
+        var agent = fakeAgent("fence_test", standardAgentScript("exit 0"));
 
         assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error()).isEmpty();
         assertThat(recordedActions()).containsExactly("action=metadata", "action=status");
@@ -56,7 +56,7 @@ class FenceAgentCheckTest {
 
     @Test
     void reportsLoginFailure() throws Exception {
-        var agent = agent("fence_test", standardAgentBody("echo 'Login failed'; exit 1"));
+        var agent = fakeAgent("fence_test", standardAgentScript("echo 'Login failed'; exit 1"));
 
         assertThat(new FenceAgentCheck().test(agent, TIMEOUT).error())
                 .hasValueSatisfying(
@@ -66,7 +66,7 @@ class FenceAgentCheckTest {
     @Test
     void reportsMissingAndStorageOnlyAgents() throws Exception {
         var missingAgent = new FenceAgentSettings("/no/such/fence_agent", TIMEOUT, Map.of());
-        var storageAgent = agent("fence_san", FakeFenceAgent.bodySupporting("on", "off", "status"));
+        var storageAgent = fakeAgent("fence_san", FakeFenceAgent.bodyWithActions("on", "off", "status"));
 
         assertThat(new FenceAgentCheck().test(missingAgent, TIMEOUT).error())
                 .hasValueSatisfying(error -> assertThat(error).contains("could not be run"));
@@ -78,28 +78,28 @@ class FenceAgentCheckTest {
     /** A custom program might treat any unknown action as "off". */
     @Test
     void skipsStatusCheckForCustomPrograms() throws Exception {
-        assertThat(new FenceAgentCheck().test(agent("custom", "exit 0"), TIMEOUT))
+        assertThat(new FenceAgentCheck().test(fakeAgent("custom", "exit 0"), TIMEOUT))
                 .extracting(Result::wasTested)
                 .isEqualTo(false);
         assertThat(directory.resolve("input.log")).doesNotExist();
 
         // A program that provides no metadata may not support the other standard actions either.
-        assertThat(new FenceAgentCheck().test(agent("fence_custom", "exit 0"), TIMEOUT).wasTested())
+        assertThat(new FenceAgentCheck().test(fakeAgent("fence_custom", "exit 0"), TIMEOUT).wasTested())
                 .isFalse();
         assertThat(recordedActions()).containsExactly("action=metadata");
     }
 
-    private FenceAgentMonitor monitor(FenceAgentSettings agent, FenceAgentLock lock) {
-        return monitor(agent, lock, program(agent, lock));
+    private FenceAgentMonitor newMonitor(FenceAgentSettings agent, FenceAgentLock lock) {
+        return newMonitor(agent, lock, newAgentRunner(agent, lock));
     }
 
-    private static FenceAgentProgram program(FenceAgentSettings agent, FenceAgentLock lock) {
+    private static FenceAgentProgram newAgentRunner(FenceAgentSettings agent, FenceAgentLock lock) {
         return new FenceAgentProgram(
                 Map.of(ALPHA, agent, BRAVO, agent), new FenceAgentMetadata(), lock);
     }
 
-    private FenceAgentMonitor monitor(
-            FenceAgentSettings agent, FenceAgentLock lock, FenceAgentProgram program) {
+    private FenceAgentMonitor newMonitor(
+            FenceAgentSettings agent, FenceAgentLock lock, FenceAgentProgram agentRunner) {
         return new FenceAgentMonitor(
                 new NodeDirectory(
                         ALPHA,
@@ -109,22 +109,22 @@ class FenceAgentCheckTest {
                 Map.of(ALPHA, agent, BRAVO, agent),
                 new FenceAgentCheck(),
                 lock,
-                program,
+                agentRunner,
                 _ -> true,
                 new FenceAgentReport(directory));
     }
 
     @Test
     void distrustsAgentThatReportsLiveServerAsOff() throws Exception {
-        var agent = agent("fence_test", standardAgentBody("exit 2"));
+        var agent = fakeAgent("fence_test", standardAgentScript("exit 2"));
 
         var lock = new FenceAgentLock();
-        var program = program(agent, lock);
-        monitor(agent, lock, program).checkAll();
+        var agentRunner = newAgentRunner(agent, lock);
+        newMonitor(agent, lock, agentRunner).checkAll();
 
         // The server is known to be running, so an agent that reports it as off must control a
         // different machine.
-        assertThat(program.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
+        assertThat(agentRunner.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
         assertThat(recordedActions()).doesNotContain("action=off");
         assertThat(new FenceAgentReport(directory).read().orElseThrow())
                 .hasEntrySatisfying("bravo", error -> assertThat(error).contains("wrong machine"))
@@ -135,13 +135,13 @@ class FenceAgentCheckTest {
     @Test
     void powerOffPreemptsRunningCheck() throws Exception {
         var lock = new FenceAgentLock();
-        var agent = agent("fence_test", standardAgentBody("exec sleep 600"));
+        var agent = fakeAgent("fence_test", standardAgentScript("exec sleep 600"));
         var checkFinished = new CompletableFuture<Boolean>();
         Thread.ofPlatform()
                 .daemon()
                 .start(() -> {
                     try {
-                        monitor(agent, lock).checkAll();
+                        newMonitor(agent, lock).checkAll();
                         checkFinished.complete(true);
                     } catch (InterruptedException e) {
                         checkFinished.completeExceptionally(e);

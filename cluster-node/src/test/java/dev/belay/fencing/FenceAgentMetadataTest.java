@@ -14,7 +14,7 @@ class FenceAgentMetadataTest {
             "<resource-agent name=\"fence_it\"><actions><action name=\"off\"/><action name=\"reboot\"/></actions></resource-agent>";
 
     @Test
-    void classifiesAgentBySupportedActions() {
+    void agentWithoutRebootActionIsAssumedToLeaveServersRunning() {
         assertThat(FenceAgentMetadata.parse("<?xml version=\"1.0\" ?>\n" + POWER_AGENT_METADATA))
                 .contains(new Descriptor("fence_it", Set.of("off", "reboot")));
         assertThat(

@@ -52,7 +52,7 @@ class FenceAgentProgramTest {
      * report that the server is off.
      */
     @Test
-    void failsWhenEveryActionExitsWithStatus2() throws Exception {
+    void failsWhenEveryActionExitsWithCode2() throws Exception {
         var result = powerOffWithScript("echo 'Syntax error' >&2; exit 2", Duration.ofSeconds(60));
 
         assertThat(result.poweredOff()).isFalse();
@@ -84,7 +84,7 @@ class FenceAgentProgramTest {
                 agent(
                         writeScript(
                                         "fence_san",
-                                        FakeFenceAgent.bodySupporting("on", "off", "status"))
+                                        FakeFenceAgent.bodyWithActions("on", "off", "status"))
                                 .toString(),
                         Duration.ofSeconds(60));
 
@@ -113,7 +113,7 @@ class FenceAgentProgramTest {
                 agent(
                         writeScript(
                                         "fence_pdu",
-                                        FakeFenceAgent.bodySupporting("on", "off", "reboot"))
+                                        FakeFenceAgent.bodyWithActions("on", "off", "reboot"))
                                 .toString(),
                         Duration.ofSeconds(60));
 
@@ -130,7 +130,7 @@ class FenceAgentProgramTest {
                 agent(
                         writeScript(
                                         "fence_sbd",
-                                        FakeFenceAgent.bodySupporting(
+                                        FakeFenceAgent.bodyWithActions(
                                                 "on", "off", "status", "reboot"))
                                 .toString(),
                         Duration.ofSeconds(60));
@@ -186,8 +186,8 @@ class FenceAgentProgramTest {
     void handlesOnlyConfiguredServers() {
         var agent = agent("/bin/true", Duration.ofSeconds(1));
 
-        assertThat(agent.handles(ALPHA)).isTrue();
-        assertThat(agent.handles(new ServerName("bravo"))).isFalse();
+        assertThat(agent.isConfiguredFor(ALPHA)).isTrue();
+        assertThat(agent.isConfiguredFor(new ServerName("bravo"))).isFalse();
     }
 
     private FenceAgent.Result powerOffWithScript(String body, Duration timeout) throws Exception {

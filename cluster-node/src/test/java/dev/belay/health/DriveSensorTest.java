@@ -77,9 +77,9 @@ class DriveSensorTest {
      */
     @ParameterizedTest
     @CsvSource({"2, HEALTHY", "1, FAILED", "6, FAILED"})
-    void temperatureWarningAloneDoesNotFailNvmeDrive(int warningBits, Health health) {
+    void temperatureWarningAloneDoesNotFailNvmeDrive(int warningBits, Health expectedHealth) {
         outputs.put("/dev/nvme0", NVME_OUTPUT.formatted("false", warningBits));
-        assertThat(poll().getLast().health()).isEqualTo(health);
+        assertThat(poll().getLast().health()).isEqualTo(expectedHealth);
     }
 
     @ParameterizedTest

@@ -45,7 +45,7 @@ class KernelSensorsTest {
         }
 
         @Test
-        void reportsUnknownWithoutCounters() {
+        void reportsUnknownWhenCountersAreMissing() {
             assertThat(pollSingle(new MemorySensor(root)).health()).isEqualTo(Health.UNKNOWN);
         }
 
@@ -97,7 +97,7 @@ class KernelSensorsTest {
         }
 
         @Test
-        void reportsUnknownWithoutSensors() {
+        void reportsUnknownWhenSensorsAreMissing() {
             assertThat(poll().health()).isEqualTo(Health.UNKNOWN);
         }
 

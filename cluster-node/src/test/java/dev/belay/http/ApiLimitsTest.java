@@ -16,7 +16,7 @@ class ApiLimitsTest {
         try (var node = new TestNode(TestNode.LIMITS.withMaxVmsAndRate(2, DEFAULT_RATE))) {
             assertThat(node.createVm("web").status()).isEqualTo(201);
 
-            var twoSpecs = "[%s, %s]".formatted(TestNode.spec("db"), TestNode.spec("mail"));
+            var twoSpecs = "[%s, %s]".formatted(TestNode.validVmSpec("db"), TestNode.validVmSpec("mail"));
             assertProblem(
                     node.send("POST", "/api/v1/vms", "application/json", twoSpecs),
                     409,
@@ -39,7 +39,7 @@ class ApiLimitsTest {
                             "POST",
                             "/api/v1/vms?ifMissing=true",
                             "application/json",
-                            TestNode.spec("web"));
+                            TestNode.validVmSpec("web"));
 
             assertThat(response.status()).isEqualTo(200);
         }
@@ -65,20 +65,20 @@ class ApiLimitsTest {
     }
 
     @Test
-    void healthIsAnsweredWhileAHandlerComputes() {
+    void healthCheckRespondsWhileAnotherHandlerIsBusy() {
         try (var node = new TestNode()) {
             // Loads the classes first, so that other tests' handlers are held up only briefly.
             node.get("/api/v1/health/ready");
             var status =
-                    Handlers.start(() -> {
-                        var answer =
+                    HandlerGroup.supplyAsync(() -> {
+                        var response =
                                 CompletableFuture.supplyAsync(
                                         () -> node.get("/api/v1/health/ready"),
                                         Thread.ofPlatform()::start);
-                        while (!answer.isDone()) {
+                        while (!response.isDone()) {
                             Thread.onSpinWait();
                         }
-                        return answer.join().status();
+                        return response.join().status();
                     });
             assertThat(status.join()).isEqualTo(200);
         }

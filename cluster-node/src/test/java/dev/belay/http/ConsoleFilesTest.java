@@ -40,10 +40,10 @@ class ConsoleFilesTest {
     void servesAllReferencedFilesAndUsesNoExternalUrls() throws Exception {
         try (var files = Files.list(CONSOLE_DIRECTORY)) {
             assertThat(files.map(file -> file.getFileName().toString()))
-                    .containsExactlyInAnyOrderElementsOf(ConsoleFiles.APP_FILES);
+                    .containsExactlyInAnyOrderElementsOf(WebConsoleFiles.APP_FILES);
         }
         var paths = new ArrayList<String>();
-        for (var name : ConsoleFiles.APP_FILES) {
+        for (var name : WebConsoleFiles.APP_FILES) {
             var text = Files.readString(CONSOLE_DIRECTORY.resolve(name));
             assertThat(text.replace("http://www.w3.org/2000/svg", ""))
                     .as(name)

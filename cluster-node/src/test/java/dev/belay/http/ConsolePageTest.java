@@ -60,16 +60,16 @@ class ConsolePageTest {
             args.add("--timeout=" + delay.toMillis());
             args.add("--dump-dom");
             args.add(node.uri() + "/" + urlFragment);
-            var dom = directory.resolve("dom");
+            var domFile = directory.resolve("dom");
             var browser =
                     new ProcessBuilder(args)
-                            .redirectOutput(dom.toFile())
+                            .redirectOutput(domFile.toFile())
                             .redirectError(directory.resolve("log").toFile())
                             .start();
             if (!browser.waitFor(60, TimeUnit.SECONDS)) {
                 browser.destroyForcibly().waitFor();
             }
-            return Files.readString(dom);
+            return Files.readString(domFile);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } catch (InterruptedException e) {
@@ -104,11 +104,11 @@ class ConsolePageTest {
     @Test
     void escapesUserSuppliedText() {
         node.createVm("web");
-        var runRight = ((VmState.Running) node.cluster.vms().getFirst()).runRight();
-        node.cluster.tell(
+        var replicaId = ((VmState.Running) node.cluster.vms().getFirst()).replicaId();
+        node.cluster.deliver(
                 new VmName("web"),
                 new VmInput.GuestHealthReported(
-                        runRight, Optional.of("<img src=x> is on its console")));
+                        replicaId, Optional.of("<img src=x> is on its console")));
 
         awaitPage("", "&lt;img src=x&gt; is on its console");
     }

@@ -25,7 +25,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.backup.BackupParameters;
 import dev.belay.decision.backup.BackupPlans;
 import dev.belay.decision.cluster.ClusterInput;
@@ -99,7 +99,7 @@ import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LoadHistory;
 import dev.belay.replica.LockstepStatistics;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.time.Instant;
@@ -139,7 +139,7 @@ public final class FakeCluster
     /**
      * Must be set before the API is created. If empty, the node refuses imports, as a witness does.
      */
-    public Optional<ImportStagingArea> staging = Optional.empty();
+    public Optional<ImportStagingArea> importStagingArea = Optional.empty();
 
     public Optional<ImageTransfer> imageTransfer = Optional.empty();
     public volatile ServerQueryHandler.StorageStatusResponse storageStatus =
@@ -155,11 +155,11 @@ public final class FakeCluster
     public static final ServerName BETA = new ServerName("beta");
     static final QemuInfo QEMU =
             new QemuInfo("11.1.3", "pc-i440fx-11.1", "kvm", "default", Optional.empty());
-    public static final Instant START = Instant.parse("2026-11-01T12:00:00Z");
+    public static final Instant START_TIME = Instant.parse("2026-11-01T12:00:00Z");
 
     private final Map<String, VmState> vms = new TreeMap<>();
     public final FakeFeed feed = new FakeFeed();
-    public final List<VmInput.Request> requests = new CopyOnWriteArrayList<>();
+    public final List<VmInput.Request> vmRequests = new CopyOnWriteArrayList<>();
 
     /** Maps each reachable server to the reasons why it cannot run a VM. */
     public volatile Map<ServerName, List<String>> eligibilityProblems =
@@ -180,13 +180,13 @@ public final class FakeCluster
     /** The number of upcoming VM requests that are executed but get no reply. */
     public final AtomicInteger repliesToDrop = new AtomicInteger();
 
-    public volatile int version = ClusterVersion.FIRST;
+    public volatile int clusterVersion = ClusterVersion.FIRST;
 
     /** Simulates a rolling update, during which features of a later cluster version are refused. */
-    public volatile boolean isUpdating;
+    public volatile boolean isUpgrading;
 
     public volatile boolean betaRunsOldRelease;
-    volatile boolean failsLookups;
+    volatile boolean shouldFailLookups;
     public volatile boolean isPartitioned;
     public volatile Readiness readiness = new Readiness(true, "", ALPHA, Optional.of("alpha"));
     public volatile boolean executesActions = true;
@@ -206,8 +206,8 @@ public final class FakeCluster
     public volatile Optional<Boolean> witnessApiUnauthenticated = Optional.empty();
     volatile ClusterState clusterState = ClusterState.INITIAL;
     private int staleReadsLeft;
-    private Optional<ServerState> staleAlpha = Optional.empty();
-    public volatile ServerState alpha =
+    private Optional<ServerState> staleAlphaState = Optional.empty();
+    public volatile ServerState alphaState =
             new ServerState.Live(
                     new ServerState.Server(
                             ALPHA, new Incarnation(1), "boot", 1024, Optional.empty()),
@@ -220,19 +220,19 @@ public final class FakeCluster
                     Optional.of(QEMU),
                     List.of());
     private QemuInfo betaQemu = QEMU;
-    private Instant now = START;
+    private Instant now = START_TIME;
     public final BackupHistory backupHistory = new BackupHistory();
     private final Singletons singletons = new Singletons();
 
     /** Initializes dynamic membership, with alpha as the first member. */
-    public void initMembership() {
+    public void enableDynamicMembership() {
         var founder = new MemberList.Member(ALPHA, false, "10.0.0.11", "alpha");
-        singletons.apply(new MembershipEvent.ClusterFounded(START, founder));
+        singletons.apply(new MembershipEvent.ClusterFounded(START_TIME, founder));
     }
 
     @Override
     public synchronized <I, S> CompletionStage<Reply<S>> request(
-            Singleton<I, ?, S> singleton, I input, Optional<RequestAudited> audit) {
+            Singleton<I, ?, S> singleton, I input, Optional<AuditRecord> audit) {
         if (input instanceof MembershipInput && !state(Singletons.MEMBERS).isFounded()) {
             return CompletableFuture.completedFuture(
                     new Reply.Refused<>(
@@ -248,7 +248,7 @@ public final class FakeCluster
         var time =
                 isAccessRequest
                         ? Instant.now()
-                        : input instanceof DrillPlanInput ? drillRequestTime : START;
+                        : input instanceof DrillPlanInput ? drillRequestTime : START_TIME;
         var decision = singleton.rules().decide(singletons.state(singleton), time, input);
         if (decision instanceof Rejected<?, ?>(var reason, var message)) {
             return CompletableFuture.completedFuture(new Reply.Refused<>(reason, message));
@@ -269,15 +269,15 @@ public final class FakeCluster
     @Override
     @SuppressWarnings("unchecked")
     public <S> S state(Singleton<?, ?, S> singleton) {
-        var stalePlans = backupPlansOverride.filter(_ -> singleton.equals(Singletons.BACKUPS));
+        var stalePlans = backupPlansOverride.filter(_ -> singleton.equals(Singletons.BACKUP_PLANS));
         return stalePlans.isPresent() ? (S) stalePlans.get() : singletons.state(singleton);
     }
 
     /** The audit entries of VM and image requests. */
-    public final List<RequestAudited> auditEntries = new CopyOnWriteArrayList<>();
+    public final List<AuditRecord> auditEntries = new CopyOnWriteArrayList<>();
 
     @Override
-    public CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit) {
+    public CompletionStage<Reply<Accounts>> request(AccessInput request, AuditRecord audit) {
         return request(Singletons.ACCOUNTS, request, Optional.of(audit));
     }
 
@@ -305,7 +305,7 @@ public final class FakeCluster
         return accountsLoaded;
     }
 
-    public volatile Instant drillRequestTime = START;
+    public volatile Instant drillRequestTime = START_TIME;
 
     /** Simulates a concurrent change just before an image removal is committed. */
     public volatile Runnable beforeImageRemoval = () -> {};
@@ -322,7 +322,7 @@ public final class FakeCluster
      * "iso" as an ISO.
      */
     private CompletionStage<Reply<Source<ProgressLine, ?>>> addImage(
-            String name, String file, RequestAudited audit) {
+            String name, String file, AuditRecord audit) {
         onImageAdded.accept(file);
         if (file.endsWith(".txt")) {
             return CompletableFuture.completedFuture(
@@ -337,8 +337,8 @@ public final class FakeCluster
 
     @Override
     public synchronized CompletionStage<Reply<VmState>> request(
-            VmName vm, VmInput.Request request, RequestAudited audit) {
-        requests.add(request);
+            VmName vm, VmInput.Request request, AuditRecord audit) {
+        vmRequests.add(request);
         auditEntries.add(audit);
         if (isUnresponsive) {
             return new CompletableFuture<>();
@@ -349,23 +349,23 @@ public final class FakeCluster
         if (vm.value().equals(rejectedVm)) {
             return CompletableFuture.completedFuture(Reply.conflict("The request was rejected"));
         }
-        var outcome = tell(vm, request);
+        var outcome = deliver(vm, request);
         return repliesToDrop.getAndUpdate(remaining -> Math.max(0, remaining - 1)) > 0
                 ? new CompletableFuture<>()
                 : CompletableFuture.completedFuture(outcome);
     }
 
     public void quarantineAlpha() {
-        alpha = ((ServerState.Live) alpha).with(new FailureHistory(3, List.of(1L, 2L, 3L), true));
+        alphaState = ((ServerState.Live) alphaState).withFailures(new FailureHistory(3, List.of(1L, 2L, 3L), true));
     }
 
     /** Marks alpha's uplink as failed and the health of its memory as unknown. */
     public void failAlphaUplink() {
-        alpha =
+        alphaState =
                 ServerEventApplier.apply(
-                        alpha,
+                        alphaState,
                         new ServerEvent.ComponentsChanged(
-                                START,
+                                START_TIME,
                                 List.of(
                                         new Component(
                                                 Component.Kind.UPLINK,
@@ -385,8 +385,8 @@ public final class FakeCluster
     }
 
     public void clearAlphaReservations() {
-        var live = (ServerState.Live) alpha;
-        alpha =
+        var live = (ServerState.Live) alphaState;
+        alphaState =
                 new ServerState.Live(
                         live.server(), Map.of(), live.failures(), live.fencingSuspension());
     }
@@ -398,14 +398,14 @@ public final class FakeCluster
      */
     public synchronized void serveStaleReads(int count) {
         staleReadsLeft = count;
-        staleAlpha = Optional.of(alpha);
+        staleAlphaState = Optional.of(alphaState);
     }
 
     /**
      * Advances the clock, passes the input to the VM's state machine, and applies the events.
      * Actions run if {@link #executesActions} is set.
      */
-    public synchronized Reply<VmState> tell(VmName vm, VmInput input) {
+    public synchronized Reply<VmState> deliver(VmName vm, VmInput input) {
         now = now.plusMillis(100);
         var decision =
                 VmStateMachine.decide(
@@ -418,7 +418,7 @@ public final class FakeCluster
                     var previousState = state(vm);
                     vms.put(vm.value(), VmEventHandler.apply(previousState, event));
                     backupHistory.apply(new JournalFeed.Entry(0, "vm|" + vm, 0, event));
-                    backupHistory.apply(previousState, event, state(vm));
+                    backupHistory.applyVmTransition(previousState, event, state(vm));
                     feed.append("vm|" + vm, event);
                 }
                 if (executesActions) {
@@ -432,30 +432,30 @@ public final class FakeCluster
     private void execute(VmName vm, VmAction action) {
         switch (action) {
             case VmAction.Reserve(var server, var epoch, _) ->
-                    tell(vm, new VmInput.Reserved(server, new Incarnation(1), epoch));
-            case VmAction.StartReplica(var runRight, _, _) ->
-                    tell(
+                    deliver(vm, new VmInput.Reserved(server, new Incarnation(1), epoch));
+            case VmAction.StartReplica(var replicaId, _, _) ->
+                    deliver(
                             vm,
                             new VmInput.ReplicaStarted(
-                                    runRight, "", List.of(new VmInput.Timing("QEMU started", 42))));
-            case VmAction.StopReplica(var runRight, _) ->
-                    tell(
+                                    replicaId, "", List.of(new VmInput.Timing("QEMU started", 42))));
+            case VmAction.StopReplica(var replicaId, _) ->
+                    deliver(
                             vm,
                             new VmInput.ReplicaGone(
-                                    runRight, VmInput.Cause.STOPPED, "stop requested"));
+                                    replicaId, VmInput.Cause.STOPPED, "stop requested"));
             case VmAction.PrepareSecondary(var secondary, _, _, _, _) ->
-                    tell(
+                    deliver(
                             vm,
                             new VmInput.SecondaryReady(
                                     secondary, new PairAddress("192.0.2.1", 1, 2, List.of())));
             case VmAction.StartSync(var primary, var secondary, _) ->
-                    tell(vm, new VmInput.SyncCompleted(primary, secondary, List.of()));
+                    deliver(vm, new VmInput.SyncCompleted(primary, secondary, List.of()));
             case VmAction.AwaitSync(var secondary, var primary) ->
-                    tell(vm, new VmInput.SyncConfirmed(primary, secondary));
+                    deliver(vm, new VmInput.SyncConfirmed(primary, secondary));
             case VmAction.ForceCheckpoint(var primary, var secondary, var userRequested) ->
-                    tell(vm, new VmInput.HandOver(primary, secondary, userRequested));
+                    deliver(vm, new VmInput.HandOver(primary, secondary, userRequested));
             case VmAction.GoSolo(var winner, var loser) ->
-                    tell(vm, new VmInput.SoloDone(winner, loser, List.of()));
+                    deliver(vm, new VmInput.SoloDone(winner, loser, List.of()));
             case VmAction.BorrowDisks _,
                     VmAction.SetIsos _,
                     VmAction.GrowDisks _,
@@ -465,23 +465,23 @@ public final class FakeCluster
                     VmAction.CheckRunning _,
                     VmAction.CheckGuestHealth _,
                     VmAction.CheckRunningInLockstep _,
-                    VmAction.ScheduleVouchExpiry _,
+                    VmAction.ScheduleDeadlineExtensionExpiry _,
                     VmAction.ScheduleBackOffEnd _,
                     VmAction.SchedulePriorityTimeout _,
                     VmAction.ScheduleSyncTimeout _,
                     VmAction.ScheduleHandOver _,
-                    VmAction.ScheduleStabilized _ -> {}
+                    VmAction.ScheduleFailureCountReset _ -> {}
         }
     }
 
     public void failOverFromAlpha(VmName vm) {
         var incarnation = new Incarnation(1);
-        var evidence = new Evidence(START, "beta", "no heartbeat from alpha");
-        tell(vm, new VmInput.ServerLost(ALPHA, incarnation, List.of(evidence)));
-        tell(
+        var evidence = new Evidence(START_TIME, "beta", "no heartbeat from alpha");
+        deliver(vm, new VmInput.ServerLost(ALPHA, incarnation, List.of(evidence)));
+        deliver(
                 vm,
                 new VmInput.FenceProved(
-                        ALPHA, incarnation, new FencingProof(FencingProof.Kind.LEASE, "", START)));
+                        ALPHA, incarnation, new FencingProof(FencingProof.Kind.LEASE, "", START_TIME)));
     }
 
     synchronized VmState state(VmName vm) {
@@ -489,16 +489,16 @@ public final class FakeCluster
     }
 
     /** The content of every guest's console and screen, or empty if no guest is reachable. */
-    public volatile Optional<String> guestOutput = Optional.empty();
+    public volatile Optional<String> streamOutput = Optional.empty();
 
     public final List<String> guestInput = new CopyOnWriteArrayList<>();
 
-    private CompletionStage<Reply<GuestStreams>> open(GuestEndpoint endpoint) {
+    private CompletionStage<Reply<RemoteStreams>> openGuestEndpoint(GuestEndpoint endpoint) {
         return CompletableFuture.completedFuture(
-                guestOutput
-                        .<Reply<GuestStreams>>map(output ->
+                streamOutput
+                        .<Reply<RemoteStreams>>map(output ->
                                 new Reply.Done<>(
-                                        new GuestStreams(
+                                        new RemoteStreams(
                                                 Source.single(ByteString.fromString(output))
                                                         .concat(
                                                                 endpoint == GuestEndpoint.PICTURE
@@ -532,12 +532,12 @@ public final class FakeCluster
                         .filter(candidate -> candidate.name().equals(server))
                         .findFirst()
                         .orElseThrow();
-        var forecast = FailureForecaster.forecast(node, snapshot, START);
+        var forecast = FailureForecaster.forecast(node, snapshot, START_TIME);
         var refusal = Drill.refusalReason(node, snapshot, forecast);
         if (refusal.isPresent()) {
             return CompletableFuture.completedFuture(Reply.conflict(refusal.get()));
         }
-        var newDrill = Drill.start(forecast, snapshot.vms(), START);
+        var newDrill = Drill.start(forecast, snapshot.vms(), START_TIME);
         drill = Optional.of(newDrill);
         alphaStatus = "fenced";
         List.copyOf(vms.keySet()).forEach(vm -> failOverFromAlpha(new VmName(vm)));
@@ -546,16 +546,16 @@ public final class FakeCluster
 
     @Override
     public synchronized Optional<Drill> lastDrill(ServerName server) {
-        boolean wasDetected = drill.filter(Drill::wasIsolationDetected).isPresent();
-        if (wasDetected) {
+        boolean wasIsolationDetected = drill.filter(Drill::wasIsolationDetected).isPresent();
+        if (wasIsolationDetected) {
             alphaStatus = "up";
         }
         var snapshot = ClusterObserver.observe(this);
-        drill = drill.map(currentDrill -> currentDrill.update(snapshot, wasDetected, false));
+        drill = drill.map(currentDrill -> currentDrill.update(snapshot, wasIsolationDetected, false));
         return drill;
     }
 
-    public volatile Optional<BackupParameters> lastBackup = Optional.empty();
+    public volatile Optional<BackupParameters> lastBackupParameters = Optional.empty();
 
     /**
      * If present, reads return this value instead of the stored backup plans, as on a lagging node.
@@ -564,8 +564,8 @@ public final class FakeCluster
 
     public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {
-        lastBackup = Optional.of(parameters);
-        return open(GuestEndpoint.PICTURE).thenApply(opened -> opened.map(ProgressChannel::decode));
+        lastBackupParameters = Optional.of(parameters);
+        return openGuestEndpoint(GuestEndpoint.PICTURE).thenApply(opened -> opened.map(ProgressChannel::decode));
     }
 
     private static Map<String, String> formatsFromFileNames(VmSpec spec) {
@@ -573,14 +573,14 @@ public final class FakeCluster
         for (var disk : spec.disks()) {
             disk.path()
                     .ifPresent(path ->
-                            formatsByDisk.put(disk.name(), ImageNames.format(path).orElse("raw")));
+                            formatsByDisk.put(disk.name(), ImageNames.inferFormat(path).orElse("raw")));
         }
         return formatsByDisk;
     }
 
     @Override
     public synchronized CompletionStage<VmLookup> lookUp(VmName vm) {
-        if (failsLookups) {
+        if (shouldFailLookups) {
             throw new IllegalStateException("secret internal details");
         }
         return isUnresponsive
@@ -600,18 +600,18 @@ public final class FakeCluster
 
     @Override
     public synchronized CompletionStage<Reply<NodeInfo>> request(
-            ServerName server, ServerInput.Request request, RequestAudited audit) {
+            ServerName server, ServerInput.Request request, AuditRecord audit) {
         if (isUnresponsive) {
             return new CompletableFuture<>();
         }
-        var previousState = server.equals(ALPHA) ? alpha : ServerEventApplier.INITIAL_STATE;
+        var previousState = server.equals(ALPHA) ? alphaState : ServerEventApplier.INITIAL_STATE;
         return CompletableFuture.completedFuture(
                 switch (ServerStateMachine.decide(server, previousState, now, request)) {
                     case Ignored<?, ?> _ -> new Reply.Done<>(node(server));
                     case Rejected(var reason, var message) -> new Reply.Refused<>(reason, message);
                     case Accepted(var events, _) -> {
                         for (var event : events) {
-                            alpha = ServerEventApplier.apply(alpha, event);
+                            alphaState = ServerEventApplier.apply(alphaState, event);
                         }
                         yield new Reply.Done<>(node(server));
                     }
@@ -620,7 +620,7 @@ public final class FakeCluster
 
     @Override
     public synchronized CompletionStage<Reply<ClusterState>> request(
-            ClusterInput.Request request, RequestAudited audit) {
+            ClusterInput.Request request, AuditRecord audit) {
         if (isUnresponsive) {
             return new CompletableFuture<>();
         }
@@ -672,12 +672,12 @@ public final class FakeCluster
     }
 
     @Override
-    public UpgradeStatus versions() {
-        boolean isNewest = version == ClusterVersion.NEWEST;
+    public UpgradeStatus upgradeStatus() {
+        boolean isNewest = clusterVersion == ClusterVersion.NEWEST;
         return new UpgradeStatus(
-                version,
-                isNewest ? Optional.empty() : Optional.of(version + 1),
-                isNewest || betaRunsOldRelease ? Optional.empty() : Optional.of(START),
+                clusterVersion,
+                isNewest ? Optional.empty() : Optional.of(clusterVersion + 1),
+                isNewest || betaRunsOldRelease ? Optional.empty() : Optional.of(START_TIME),
                 Duration.ofMinutes(10),
                 List.of(
                         new UpgradeStatus.Node(ALPHA, Optional.of(new BuildVersion("0.3", 2))),
@@ -694,8 +694,8 @@ public final class FakeCluster
         if (betaRunsOldRelease) {
             return CompletableFuture.completedFuture(Reply.conflict("beta runs an older version"));
         }
-        version = ClusterVersion.NEWEST;
-        return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
+        clusterVersion = ClusterVersion.NEWEST;
+        return CompletableFuture.completedFuture(new Reply.Done<>(upgradeStatus()));
     }
 
     @Override
@@ -704,7 +704,7 @@ public final class FakeCluster
     }
 
     private NodeInfo node(ServerName name) {
-        return nodes(alpha).stream()
+        return nodes(alphaState).stream()
                 .filter(node -> node.name().equals(name))
                 .findFirst()
                 .orElseThrow();
@@ -713,17 +713,17 @@ public final class FakeCluster
     @Override
     public synchronized List<NodeInfo> nodes() {
         if (staleReadsLeft == 0) {
-            return nodes(alpha);
+            return nodes(alphaState);
         }
-        var staleNodes = nodes(staleAlpha.orElse(alpha));
+        var staleNodes = nodes(staleAlphaState.orElse(alphaState));
         staleReadsLeft--;
         if (staleReadsLeft == 0) {
-            List.copyOf(vms.keySet()).forEach(vm -> tell(new VmName(vm), new VmInput.Tick()));
+            List.copyOf(vms.keySet()).forEach(vm -> deliver(new VmName(vm), new VmInput.Tick()));
         }
         return staleNodes;
     }
 
-    private List<NodeInfo> nodes(ServerState alphaServer) {
+    private List<NodeInfo> nodes(ServerState stateOfAlpha) {
         return List.of(
                 new NodeInfo(
                         new ServerName("gamma"),
@@ -747,7 +747,7 @@ public final class FakeCluster
                         true,
                         isAlphaReachable,
                         alphaStatus,
-                        Optional.of(alphaServer),
+                        Optional.of(stateOfAlpha),
                         List.of(new VmName("web")),
                         Optional.empty(),
                         Optional.of(false),
@@ -783,9 +783,9 @@ public final class FakeCluster
                                 false,
                                 false,
                                 false,
-                                alpha instanceof ServerState.Live live ? live.freeMiB() : 0,
+                                alphaState instanceof ServerState.Live live ? live.freeMiB() : 0,
                                 1024,
-                                alpha instanceof ServerState.Registered registered
+                                alphaState instanceof ServerState.Registered registered
                                         ? registered.maintenance()
                                         : Optional.empty(),
                                 Optional.of(QEMU)),
@@ -806,7 +806,7 @@ public final class FakeCluster
     }
 
     @Override
-    public boolean isCurrent() {
+    public boolean isCaughtUp() {
         return !isPartitioned;
     }
 
@@ -845,33 +845,33 @@ public final class FakeCluster
         }
 
         @Override
-        public Runnable onAppend(Runnable listener) {
+        public Runnable addAppendListener(Runnable listener) {
             listeners.add(listener);
             return () -> listeners.remove(listener);
         }
     }
 
-    public final Map<ServerName, NodeReport> reports = new ConcurrentHashMap<>();
+    public final Map<ServerName, NodeReport> nodeReports = new ConcurrentHashMap<>();
 
     @Override
-    public Optional<NodeReport> report(ServerName node) {
-        return Optional.ofNullable(reports.get(node));
+    public Optional<NodeReport> latestReportOf(ServerName node) {
+        return Optional.ofNullable(nodeReports.get(node));
     }
 
     @Override
-    public List<Concern> notices() {
+    public List<Concern> localNotices() {
         return List.of();
     }
 
     @Override
-    public int version() {
-        return version;
+    public int clusterVersion() {
+        return clusterVersion;
     }
 
     @Override
-    public Optional<String> versionRefusal(int requiredVersion) {
+    public Optional<String> errorIfVersionBelow(int requiredVersion) {
         return Optional.of("beta has an older release")
-                .filter(_ -> isUpdating && requiredVersion > version);
+                .filter(_ -> isUpgrading && requiredVersion > clusterVersion);
     }
 
     public ApiContext context(ApiLimits limits, Endpoint endpoint) {
@@ -904,7 +904,7 @@ public final class FakeCluster
                         () -> List.of(lockstepStatistics(new VmName("web"))),
                         this::leaseRenewals,
                         () -> DurationHistogram.Snapshot.EMPTY,
-                        loadHistory::latest);
+                        loadHistory::latestSamples);
         var resources =
                 Stream.of(
                         VmFeature.resources(api),
@@ -920,8 +920,8 @@ public final class FakeCluster
                         EncryptionFeature.resources(api),
                         UpgradeFeature.resources(api, this, () -> Optional.of("a")),
                         ImageFeature.resources(api, this::addImage, imageTransfer),
-                        ImportFeature.resources(api, staging),
-                        AdoptionFeature.resources(api, staging),
+                        ImportFeature.resources(api, importStagingArea),
+                        AdoptionFeature.resources(api, importStagingArea),
                         MembershipFeature.resources(api, membershipContext()),
                         AlertFeature.resources(() -> testAlertResults));
         return HttpApi.create(
@@ -959,8 +959,8 @@ public final class FakeCluster
                     case ServerQueryHandler.GetLockstepStatistics(var vm, _) ->
                             new ServerQueryHandler.LockstepStatisticsResponse(
                                     Optional.of(lockstepStatistics(vm)));
-                    case ServerQueryHandler.GetLoad(var vm, var day, _) when isAlpha ->
-                            new ServerQueryHandler.LoadResponse(loadHistory.samples(vm, day));
+                    case ServerQueryHandler.GetLoad(var vm, var wholeDay, _) when isAlpha ->
+                            new ServerQueryHandler.LoadResponse(loadHistory.samples(vm, wholeDay));
                     case ServerQueryHandler.GetStorageStatus _ when respondsToStorageQueries ->
                             storageStatus;
                     case ServerQueryHandler.GetClockLag _ ->
@@ -984,8 +984,8 @@ public final class FakeCluster
 
     @Override
     @SuppressWarnings("NullAway")
-    public CompletionStage<Reply<GuestStreams>> open(
+    public CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query) {
-        return open(((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
+        return openGuestEndpoint(((ServerQueryHandler.OpenGuestEndpoint) query.apply(null)).endpoint());
     }
 }

@@ -77,7 +77,7 @@ class HttpApiTest {
         node.cluster.executesActions = false;
         var body = node.createVm("web").body();
 
-        var expectedFields = new HashSet<>(SpecFields.names());
+        var expectedFields = new HashSet<>(SpecFields.fieldNames());
         Arrays.stream(VmView.class.getRecordComponents())
                 .map(WireNames::of)
                 .filter(name -> !name.equals("spec"))
@@ -138,7 +138,7 @@ class HttpApiTest {
     void queuedVmReportsQueuePosition() {
         node.cluster.executesActions = false;
         node.createVm("web");
-        node.cluster.tell(
+        node.cluster.deliver(
                 WEB, new VmInput.Reserved(FakeCluster.ALPHA, new Incarnation(1), new Epoch(1)));
         assertThat(node.get("/api/v1/vms/web").body().path("turn").isNull()).isTrue();
 
@@ -167,14 +167,14 @@ class HttpApiTest {
 
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().path("state").asText()).isEqualTo("Absent");
-        assertThat(node.cluster.requests)
+        assertThat(node.cluster.vmRequests)
                 .contains(
                         new VmInput.Stop(false), new VmInput.Stop(true), new VmInput.Delete(false));
         assertProblem(node.get("/api/v1/vms/web"), 404, "vm-not-found", "web");
     }
 
     @Test
-    void switchoverWorksAtLevelSystemButNotAtLevelRestart() {
+    void switchoverSwapsRolesAndIsRejectedWithoutLockstep() {
         node.createVm("web");
 
         var response = node.post("/api/v1/vms/web/protect?level=system");
@@ -190,7 +190,7 @@ class HttpApiTest {
         assertThat(node.get("/api/v1/servers/alpha").body().path("secondaries")).isEmpty();
 
         assertThat(node.post("/api/v1/vms/web/switchover").status()).isEqualTo(202);
-        node.cluster.tell(WEB, new VmInput.BackOffElapsed(new Epoch(2)));
+        node.cluster.deliver(WEB, new VmInput.BackOffElapsed(new Epoch(2)));
         vm = node.get("/api/v1/vms/web").body();
         assertThat(vm.path("primary").asText()).isEqualTo("beta");
         assertThat(vm.path("secondary").asText()).isEqualTo("alpha");
@@ -212,7 +212,7 @@ class HttpApiTest {
         node.createVm("web");
         node.cluster.executesActions = false;
         node.post("/api/v1/vms/web/protect?level=system");
-        node.cluster.tell(
+        node.cluster.deliver(
                 WEB, new VmInput.Reserved(FakeCluster.BETA, new Incarnation(1), new Epoch(2)));
 
         var vm = node.get("/api/v1/vms/web").body();
@@ -248,7 +248,7 @@ class HttpApiTest {
 
     @Test
     void rejectsProtectionLevelThatDisksDoNotSupport() {
-        create(specWithEphemeralDisk("web"));
+        postVmSpec(specWithEphemeralDisk("web"));
 
         assertProblem(
                 node.post("/api/v1/vms/web/protect?level=component"),
@@ -263,8 +263,8 @@ class HttpApiTest {
     void reportsFailoverSteps() {
         node.createVm("web");
         var incarnation = new Incarnation(1);
-        var evidence = new Evidence(FakeCluster.START, "beta", "no heartbeat from alpha");
-        node.cluster.tell(
+        var evidence = new Evidence(FakeCluster.START_TIME, "beta", "no heartbeat from alpha");
+        node.cluster.deliver(
                 WEB, new VmInput.ServerLost(FakeCluster.ALPHA, incarnation, List.of(evidence)));
 
         var ongoingFailovers = node.get("/api/v1/vms/web/failovers").body();
@@ -275,8 +275,8 @@ class HttpApiTest {
         assertThat(vm.path("state").asText()).isEqualTo("FailingOver");
         assertThat(vm.path("primary").isNull()).isTrue();
 
-        var proof = new FencingProof(FencingProof.Kind.LEASE, "waited 5 s", FakeCluster.START);
-        node.cluster.tell(WEB, new VmInput.FenceProved(FakeCluster.ALPHA, incarnation, proof));
+        var proof = new FencingProof(FencingProof.Kind.LEASE, "waited 5 s", FakeCluster.START_TIME);
+        node.cluster.deliver(WEB, new VmInput.FenceProved(FakeCluster.ALPHA, incarnation, proof));
         var report = node.get("/api/v1/vms/web/failovers").body().path(0);
 
         assertThat(fieldNames(report))
@@ -304,7 +304,7 @@ class HttpApiTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void marksResponsesAsNotCurrentWhenPartitioned(boolean isPartitioned) {
+    void marksResponsesAsStaleWhenPartitioned(boolean isPartitioned) {
         assertThat(node.createVm("web").body().path("current").asBoolean()).isTrue();
         node.cluster.isPartitioned = isPartitioned;
 
@@ -325,7 +325,7 @@ class HttpApiTest {
                 "POST",
                 "/api/v1/vms",
                 "application/json",
-                TestNode.spec("web").replaceFirst("\\{", "{\"guestAgent\": true, "));
+                TestNode.validVmSpec("web").replaceFirst("\\{", "{\"guestAgent\": true, "));
         node.post("/api/v1/vms/web/protect?level=system");
         var initialExplanation = node.get("/api/v1/vms/web").body().path("explanation").asText();
         assertThat(initialExplanation).doesNotContain("clock");
@@ -447,7 +447,7 @@ class HttpApiTest {
 
         assertProblem(response, 422, "no-server-fits", "alpha: there is no /boot/vmlinuz", "br0");
         assertThat(response.body().at("/servers/beta")).hasSize(2);
-        assertThat(node.cluster.requests).isEmpty();
+        assertThat(node.cluster.vmRequests).isEmpty();
     }
 
     @Test
@@ -469,7 +469,7 @@ class HttpApiTest {
         node.cluster.eligibilityProblems =
                 Map.of(FakeCluster.ALPHA, reasons, FakeCluster.BETA, reasons);
         var spec =
-                TestNode.spec("two")
+                TestNode.validVmSpec("two")
                         .replace(
                                 "{\"name\"",
                                 "{\"level\": \"system\", \"disks\": [{\"name\": \"root\", \"kind\": \"shared\", \"path\": \"/d.raw\"}], \"name\"");
@@ -494,7 +494,7 @@ class HttpApiTest {
 
     @Test
     void rejectsVmLargerThanEveryServer() {
-        var response = create(specWithMemory(1025));
+        var response = postVmSpec(specWithMemory(1025));
 
         assertProblem(
                 response,
@@ -503,13 +503,13 @@ class HttpApiTest {
                 "alpha: This server has only 1024 MiB",
                 "1025 MiB",
                 "beta: This server has only 512 MiB");
-        assertThat(node.cluster.requests).isEmpty();
+        assertThat(node.cluster.vmRequests).isEmpty();
     }
 
     /** Another VM has reserved 128 of the 1024 MiB. */
     @Test
     void vmWaitsWhenMemoryIsTemporarilyUnavailable() {
-        var response = create(specWithMemory(1024));
+        var response = postVmSpec(specWithMemory(1024));
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.body().path("state").asText()).isEqualTo("Waiting");
@@ -522,7 +522,7 @@ class HttpApiTest {
                 Map.of(FakeCluster.ALPHA, List.of("no bridge"), FakeCluster.BETA, List.of());
 
         assertProblem(
-                create(specWithMemory(513)),
+                postVmSpec(specWithMemory(513)),
                 422,
                 "no-server-fits",
                 "alpha: no bridge.",
@@ -532,7 +532,7 @@ class HttpApiTest {
     @Test
     void considersOnlyServersAllowedByPlacement() {
         assertProblem(
-                create(
+                postVmSpec(
                         specWithMemory(513)
                                 .replaceFirst("\\{", "{\"placement\": {\"only\": [\"beta\"]}, ")),
                 422,
@@ -543,22 +543,22 @@ class HttpApiTest {
     /** Gamma is a witness, so it cannot run VMs. */
     @ParameterizedTest
     @CsvSource({"only, delta", "prefer, delta", "avoid, delta", "only, gamma"})
-    void rejectsUnknownServerInPlacement(String field, String name) {
-        var placement = "{\"placement\": {\"%s\": [\"alpha\", \"%s\"]}, ".formatted(field, name);
-        var response = create(TestNode.spec("web").replaceFirst("\\{", placement));
+    void rejectsUnknownServerInPlacement(String field, String serverName) {
+        var placement = "{\"placement\": {\"%s\": [\"alpha\", \"%s\"]}, ".formatted(field, serverName);
+        var response = postVmSpec(TestNode.validVmSpec("web").replaceFirst("\\{", placement));
 
         assertProblem(
                 response,
                 422,
                 "invalid-spec",
                 "placement.%s[1]: expected one of the cluster's servers (alpha, beta), but got '%s'"
-                        .formatted(field, name));
+                        .formatted(field, serverName));
         assertThat(response.body().at("/faults")).hasSize(1);
-        assertThat(node.cluster.requests).isEmpty();
+        assertThat(node.cluster.vmRequests).isEmpty();
     }
 
     private static String specWithEphemeralDisk(String name) {
-        return TestNode.spec(name)
+        return TestNode.validVmSpec(name)
                 .replace(
                         "\"nics\"",
                         "\"disks\": [{\"name\": \"root\", \"kind\": \"ephemeral\", \"sizeMiB\": 64}], \"nics\"");
@@ -570,12 +570,12 @@ class HttpApiTest {
         node.createVm("web");
         assertProblem(
                 node.send("DELETE", "/api/v1/vms/web", "", ""), 409, "conflict", "not stopped");
-        var componentSpec =
+        var componentLevelSpec =
                 specWithEphemeralDisk("two")
                         .replace(
                                 "{\"name\": \"two\"",
                                 "{\"level\": \"component\", \"name\": \"two\"");
-        assertProblem(create(componentSpec), 422, "unsupported", "COMPONENT", "MIRRORED");
+        assertProblem(postVmSpec(componentLevelSpec), 422, "unsupported", "COMPONENT", "MIRRORED");
         assertThat(node.cluster.state(new VmName("two"))).isInstanceOf(VmState.Absent.class);
     }
 
@@ -602,26 +602,26 @@ class HttpApiTest {
     @Test
     void succeedsDespiteLostReplyIfVmStateShowsChange() {
         node.createVm("web");
-        node.cluster.requests.clear();
+        node.cluster.vmRequests.clear();
         node.cluster.repliesToDrop.set(1);
 
         var response = node.post("/api/v1/vms/web/stop");
 
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().path("desired").asText()).isEqualTo("STOPPED");
-        assertThat(node.cluster.requests).containsExactly(new VmInput.Stop(false));
+        assertThat(node.cluster.vmRequests).containsExactly(new VmInput.Stop(false));
     }
 
     @Test
     void reportsUnknownOutcomeWhenReplyToDeleteIsLost() {
         node.createVm("web");
-        node.cluster.requests.clear();
+        node.cluster.vmRequests.clear();
         node.cluster.repliesToDrop.set(1);
 
         var response = node.send("DELETE", "/api/v1/vms/web?force=true", "", "");
 
         assertProblem(response, 503, "outcome-unknown");
-        assertThat(node.cluster.requests).containsExactly(new VmInput.Delete(true));
+        assertThat(node.cluster.vmRequests).containsExactly(new VmInput.Delete(true));
     }
 
     /**
@@ -639,7 +639,7 @@ class HttpApiTest {
 
     @Test
     void internalErrorRevealsNoDetails() {
-        node.cluster.failsLookups = true;
+        node.cluster.shouldFailLookups = true;
 
         var response = node.get("/api/v1/vms/web");
 
@@ -696,17 +696,17 @@ class HttpApiTest {
         "GET, /api/v1/events?from=99999999999999999999, from",
         "GET, /api/v1/events/stream?from=-1, from",
     })
-    void rejectsInvalidParameters(String method, String path, String detail) {
-        assertProblem(node.send(method, path, "", ""), 400, "invalid-parameter", detail);
-        assertThat(node.cluster.requests).isEmpty();
+    void rejectsInvalidParameters(String method, String path, String expectedDetail) {
+        assertProblem(node.send(method, path, "", ""), 400, "invalid-parameter", expectedDetail);
+        assertThat(node.cluster.vmRequests).isEmpty();
     }
 
-    private TestNode.Response create(String spec) {
+    private TestNode.Response postVmSpec(String spec) {
         return node.send("POST", "/api/v1/vms", "application/json", spec);
     }
 
     private static String specWithMemory(int memoryMiB) {
-        return TestNode.spec("web").replace("128", String.valueOf(memoryMiB));
+        return TestNode.validVmSpec("web").replace("128", String.valueOf(memoryMiB));
     }
 
     private static List<String> fieldNames(JsonNode object) {

@@ -25,7 +25,7 @@ class HttpsRedirectTest {
     private static final ActorTestKit TEST_KIT = ActorTestKit.create();
 
     @AfterAll
-    static void close() {
+    static void shutDownTestKit() {
         TEST_KIT.shutdownTestKit();
     }
 
@@ -50,7 +50,7 @@ class HttpsRedirectTest {
         try (var client =
                 HttpClient.newBuilder()
                         .followRedirects(HttpClient.Redirect.NORMAL)
-                        .sslContext(ClientTls.pinnedTo(Optional.of(certificate.fingerprint())))
+                        .sslContext(ClientTls.pinnedToIfPresent(Optional.of(certificate.fingerprint())))
                         .build()) {
             var page =
                     client.send(HttpRequest.newBuilder(httpUrl).build(), BodyHandlers.ofString());

@@ -26,7 +26,7 @@ class MalformedRequestTest {
 
     @AfterEach
     void assertNothingChanged() {
-        assertThat(node.cluster.requests).isEmpty();
+        assertThat(node.cluster.vmRequests).isEmpty();
         assertThat(node.get("/api/v1/health/live").status()).isEqualTo(200);
     }
 
@@ -52,12 +52,12 @@ class MalformedRequestTest {
                 "application/yaml | '&a {name: *a}' | too deep",
                 "application/yaml | '[]' | no VMs",
             })
-    void refusesMalformedBody(String contentType, String body, String detail) {
+    void refusesMalformedBody(String contentType, String body, String expectedDetail) {
         assertProblem(
                 node.send("POST", "/api/v1/vms", contentType, body),
                 400,
                 "malformed-body",
-                detail,
+                expectedDetail,
                 "Nothing was changed");
     }
 
@@ -66,7 +66,7 @@ class MalformedRequestTest {
             strings = {"", "text/plain", "application/x-www-form-urlencoded", "application/xml"})
     void refusesUnsupportedMediaType(String contentType) {
         assertProblem(
-                node.send("POST", "/api/v1/vms", contentType, TestNode.spec("web")),
+                node.send("POST", "/api/v1/vms", contentType, TestNode.validVmSpec("web")),
                 415,
                 "unsupported-media-type",
                 "application/yaml");
@@ -135,7 +135,7 @@ class MalformedRequestTest {
                 "GET / HTTP/1.1\r\nHost: x\r\nContent-Length: -5\r\n\r\n",
                 "BREW / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n",
             })
-    void malformedHttpGetsProblemResponse(String request) throws Exception {
+    void answersMalformedHttpWithProblemJson(String request) throws Exception {
         var response = sendRaw(request, new byte[0]);
 
         assertThat(response)

@@ -28,7 +28,7 @@ final class OpenApiDocument {
     private static final String BASE_PATH = "/api/v1";
 
     private final JsonNode document;
-    private final SchemaRegistry schemas =
+    private final SchemaRegistry schemaRegistry =
             SchemaRegistry.withDefaultDialect(SpecificationVersion.DRAFT_2020_12);
     private final Map<JsonNode, Schema> validators = new ConcurrentHashMap<>();
 
@@ -37,7 +37,7 @@ final class OpenApiDocument {
             document = new YAMLMapper().readTree(Objects.requireNonNull(in));
             document.path("components")
                     .path("schemas")
-                    .forEach(OpenApiDocument::toStrictJsonSchema);
+                    .forEach(OpenApiDocument::convertToStrictJsonSchema);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -47,7 +47,7 @@ final class OpenApiDocument {
      * Converts an OpenAPI 3.0 schema in place: {@code nullable} becomes a union with the null type,
      * and additional properties are forbidden.
      */
-    private static void toStrictJsonSchema(JsonNode schema) {
+    private static void convertToStrictJsonSchema(JsonNode schema) {
         if (schema instanceof ObjectNode object) {
             if (schema.path("nullable").isBoolean()) {
                 assertThat(schema.path("type").isTextual())
@@ -61,7 +61,7 @@ final class OpenApiDocument {
                 object.put("additionalProperties", false);
             }
         }
-        schema.forEach(OpenApiDocument::toStrictJsonSchema);
+        schema.forEach(OpenApiDocument::convertToStrictJsonSchema);
     }
 
     void assertResponseConforms(String method, HttpResponse<String> response) throws IOException {
@@ -70,19 +70,19 @@ final class OpenApiDocument {
                 "%s %s: %d %s".formatted(method, path, response.statusCode(), response.body());
         var contentType =
                 response.headers().firstValue("Content-Type").orElse("").replaceFirst(";.*", "");
-        var content =
-                operation(method, path)
+        var documentedContent =
+                findOperation(method, path)
                         .map(operation -> responseSpec(operation, response.statusCode()))
                         // An unknown path or method must produce the standard error response.
                         .orElseGet(() -> resolve("#/components/responses/Failure"))
                         .path("content");
 
-        assertThat(content.properties())
+        assertThat(documentedContent.properties())
                 .as(description)
                 .extracting(Map.Entry::getKey)
                 .contains(contentType);
         if (contentType.endsWith("json")) {
-            var schema = content.path(contentType).path("schema");
+            var schema = documentedContent.path(contentType).path("schema");
             assertThat(validatorFor(schema).validate(new ObjectMapper().readTree(response.body())))
                     .as(description)
                     .isEmpty();
@@ -96,12 +96,12 @@ final class OpenApiDocument {
                 _ -> {
                     var root = new ObjectMapper().createObjectNode();
                     root.putArray("allOf").add(schema);
-                    return schemas.getSchema(
+                    return schemaRegistry.getSchema(
                             root.<ObjectNode>set("components", document.path("components")));
                 });
     }
 
-    private Optional<JsonNode> operation(String method, String path) {
+    private Optional<JsonNode> findOperation(String method, String path) {
         return document.path("paths").properties().stream()
                 .filter(entry ->
                         path.matches(BASE_PATH + entry.getKey().replaceAll("\\{\\w+}", "[^/]+")))

@@ -66,7 +66,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Checks that the OpenAPI document matches the code. */
 class OpenApiTest {
-    private static final Pattern DOCUMENTED_OPERATION =
+    private static final Pattern OPERATION_IN_MANUAL =
             Pattern.compile("`(GET|POST|PUT|PATCH|DELETE) (/[a-z{}./-]*)`");
 
     private TestNode node;
@@ -95,12 +95,12 @@ class OpenApiTest {
         assertThat(fieldsWithoutValue(document)).isEmpty();
     }
 
-    private static Stream<String> fieldsWithoutValue(JsonNode node) {
+    private static Stream<String> fieldsWithoutValue(JsonNode json) {
         return Stream.concat(
-                node.propertyStream()
+                json.propertyStream()
                         .filter(field -> field.getValue().isNull())
                         .map(java.util.Map.Entry::getKey),
-                node.valueStream().flatMap(OpenApiTest::fieldsWithoutValue));
+                json.valueStream().flatMap(OpenApiTest::fieldsWithoutValue));
     }
 
     private record Operation(String method, String path) {}
@@ -120,16 +120,16 @@ class OpenApiTest {
 
     @Test
     void operationsMatchApiManual() throws IOException {
-        var documented = new TreeSet<String>();
-        var matcher = DOCUMENTED_OPERATION.matcher(Files.readString(Path.of("../docs/api.md")));
+        var manualOperations = new TreeSet<String>();
+        var matcher = OPERATION_IN_MANUAL.matcher(Files.readString(Path.of("../docs/api.md")));
         while (matcher.find()) {
-            documented.add(matcher.group(1) + " " + matcher.group(2));
+            manualOperations.add(matcher.group(1) + " " + matcher.group(2));
         }
 
         assertThat(
                         operations().stream()
                                 .map(operation -> operation.method() + " " + operation.path()))
-                .containsExactlyInAnyOrderElementsOf(documented);
+                .containsExactlyInAnyOrderElementsOf(manualOperations);
     }
 
     /**
@@ -199,15 +199,15 @@ class OpenApiTest {
 
     @ParameterizedTest
     @MethodSource("recordsBySchemaName")
-    void schemaHasSameFieldsAsRecord(String name, Class<? extends Record> type) {
+    void schemaHasSameFieldsAsRecord(String schemaName, Class<? extends Record> type) {
         var fields = Arrays.stream(type.getRecordComponents()).map(WireNames::of).toList();
 
         // The API shows a slot for each device, but slots are stored in VmSpec rather than in the
         // device's record.
-        assertThat(propertyNames(name))
+        assertThat(propertyNames(schemaName))
                 .filteredOn(field -> !field.equals("slot"))
                 .containsExactlyElementsOf(fields);
-        assertThat(textValues(schema(name).path("required")))
+        assertThat(textValues(schema(schemaName).path("required")))
                 .containsExactlyElementsOf(
                         fields.stream()
                                 .filter(field ->
@@ -218,10 +218,10 @@ class OpenApiTest {
 
     @ParameterizedTest
     @MethodSource("recordsBySchemaName")
-    void onlyOptionalComponentsAreNullable(String name, Class<? extends Record> type) {
+    void onlyOptionalComponentsAreNullable(String schemaName, Class<? extends Record> type) {
         for (var component : type.getRecordComponents()) {
-            assertThat(isNullable(property(name, WireNames.of(component))))
-                    .as("%s.%s", name, WireNames.of(component))
+            assertThat(isNullable(property(schemaName, WireNames.of(component))))
+                    .as("%s.%s", schemaName, WireNames.of(component))
                     .isEqualTo(
                             component.getType() == java.util.Optional.class
                                     && !WireNames.of(component).equals("apart"));
@@ -230,7 +230,7 @@ class OpenApiTest {
 
     @Test
     void vmSchemaHasStatusAndSpecFields() {
-        var spec = SpecFields.of(VmSpec.of(new VmName("web"), 64));
+        var spec = SpecFields.toJson(VmSpec.of(new VmName("web"), 64));
         var statusComponents =
                 Arrays.stream(VmView.class.getRecordComponents())
                         .filter(component -> !WireNames.of(component).equals("spec"))
@@ -239,7 +239,7 @@ class OpenApiTest {
         assertThat(Stream.of(VmView.class.getRecordComponents()).map(WireNames::of))
                 .containsExactlyElementsOf(SpecFields.STATUS_FIELDS);
         var fieldNames = new TreeSet<>(statusComponents.stream().map(WireNames::of).toList());
-        fieldNames.addAll(SpecFields.names());
+        fieldNames.addAll(SpecFields.fieldNames());
         assertThat(textValues(schema("VM").path("required")))
                 .containsExactlyInAnyOrderElementsOf(fieldNames);
         // These fields are present only when they are set.
@@ -298,10 +298,10 @@ class OpenApiTest {
     }
 
     @Test
-    void everyProblemCodeIsListedUnderItsStatus() {
+    void everyProblemCodeIsDocumentedUnderItsHttpStatus() {
         for (var code : Problem.Code.values()) {
             boolean isGeneric = code == Problem.Code.INTERNAL || appliesToAnyRequest(code);
-            assertThat(isGeneric || isListed(code)).as("%s", code).isTrue();
+            assertThat(isGeneric || isDocumentedUnderHttpStatus(code)).as("%s", code).isTrue();
         }
     }
 
@@ -319,7 +319,7 @@ class OpenApiTest {
         };
     }
 
-    private boolean isListed(Problem.Code code) {
+    private boolean isDocumentedUnderHttpStatus(Problem.Code code) {
         return document.path("paths").findValues("responses").stream()
                 .map(responses -> responses.path(String.valueOf(code.status())).path("$ref"))
                 .map(reference ->

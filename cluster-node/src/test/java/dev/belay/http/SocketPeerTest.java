@@ -38,7 +38,7 @@ class SocketPeerTest {
         }
     }
 
-    private SocketPeer peer(String line) throws IOException {
+    private SocketPeer peerWithTcpEntry(String line) throws IOException {
         Files.createDirectories(fakeProc.resolve("net"));
         Files.writeString(fakeProc.resolve("net/tcp"), "  sl  local_address …\n" + line + "\n");
         return new SocketPeer(CLIENT, SERVER, fakeProc);
@@ -50,12 +50,12 @@ class SocketPeerTest {
     }
 
     @Test
-    void isRootRequiresUidZeroAndEstablishedStateAndInode() throws IOException {
-        assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 77)).isRoot()).isTrue();
-        assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 65534, 77)).isRoot())
+    void recognizesRootOnlyOnEstablishedSocketWithInode() throws IOException {
+        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 77)).isRootOrNodeUser()).isTrue();
+        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 65534, 77)).isRootOrNodeUser())
                 .isFalse();
-        assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 0)).isRoot()).isFalse();
-        assertThat(peer(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77)).isRoot())
+        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "01", 0, 0)).isRootOrNodeUser()).isFalse();
+        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0100007F:1CB6", "04", 0, 77)).isRootOrNodeUser())
                 .isFalse();
     }
 
@@ -65,7 +65,7 @@ class SocketPeerTest {
      */
     @Test
     void ignoresOtherConnectionFromSamePort() throws IOException {
-        assertThat(peer(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77)).isRoot())
+        assertThat(peerWithTcpEntry(tcpEntry("0100007F:C350", "0200007F:1CB6", "01", 0, 77)).isRootOrNodeUser())
                 .isFalse();
     }
 
@@ -77,6 +77,6 @@ class SocketPeerTest {
                 fakeProc.resolve("net/tcp"),
                 tcpEntry("070200C0:C350", "0100007F:1CB6", "01", 0, 77));
 
-        assertThat(new SocketPeer(remoteClient, SERVER, fakeProc).isRoot()).isFalse();
+        assertThat(new SocketPeer(remoteClient, SERVER, fakeProc).isRootOrNodeUser()).isFalse();
     }
 }

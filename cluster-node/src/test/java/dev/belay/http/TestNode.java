@@ -37,7 +37,7 @@ public final class TestNode implements AutoCloseable {
     public final FakeCluster cluster = new FakeCluster();
     public final HttpClient client = HttpClient.newHttpClient();
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "http-test");
-    private final HttpServer server;
+    private final HttpServer httpServer;
 
     public TestNode() {
         this(new SharedTokenAuth(Optional.empty()), Optional.empty());
@@ -84,7 +84,7 @@ public final class TestNode implements AutoCloseable {
 
     private TestNode(Endpoint endpoint, ApiLimits limits, Consumer<FakeCluster> setup) {
         setup.accept(cluster);
-        server =
+        httpServer =
                 HttpServer.start(system, endpoint, cluster.api(limits, endpoint))
                         .toCompletableFuture()
                         .join();
@@ -92,25 +92,25 @@ public final class TestNode implements AutoCloseable {
 
     /** Adds a user with the viewer role, and returns the invitation code for the first login. */
     public String invite(String name) {
-        var invitation = Secrets.newInvitationCode();
+        var invitationCode = Secrets.newInvitationCode();
         var request =
                 new AccessInput.AddUser(
                         name,
                         new Permissions(Role.VIEWER, List.of()),
-                        Secrets.hashInvitation(invitation));
+                        Secrets.hashInvitation(invitationCode));
         cluster.request(request, Caller.ROOT.auditEvent(request));
-        return invitation;
+        return invitationCode;
     }
 
     public record Response(
             int status, String contentType, JsonNode body, HttpResponse<String> raw) {}
 
     public URI uri() {
-        return server.uri();
+        return httpServer.uri();
     }
 
     public int port() {
-        return server.address().getPort();
+        return httpServer.address().getPort();
     }
 
     public Response get(String path) {
@@ -148,7 +148,7 @@ public final class TestNode implements AutoCloseable {
     }
 
     /** Returns a valid VM specification. */
-    public static String spec(String name) {
+    public static String validVmSpec(String name) {
         return """
         {"name": "%s", "memoryMiB": 128, "kernel": "/boot/vmlinuz", "initrd": "/boot/initrd",
          "nics": [{"bridge": "br0", "address": "192.0.2.7"}]}\
@@ -157,12 +157,12 @@ public final class TestNode implements AutoCloseable {
     }
 
     public Response createVm(String name) {
-        return send("POST", "/api/v1/vms", "application/json", spec(name));
+        return send("POST", "/api/v1/vms", "application/json", validVmSpec(name));
     }
 
     @Override
     public void close() {
-        server.stop().toCompletableFuture().join();
+        httpServer.stop().toCompletableFuture().join();
         system.terminate();
         system.getWhenTerminated().toCompletableFuture().join();
         client.close();

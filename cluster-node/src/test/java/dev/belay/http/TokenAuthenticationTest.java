@@ -61,20 +61,20 @@ class TokenAuthenticationTest {
     private HttpResponse send(HttpRequest request, String clientAddress, String authorization)
             throws Exception {
         var remoteAddress = RemoteAddress.create(InetAddress.ofLiteral(clientAddress));
-        var remoteRequest = request.addAttribute(AttributeKeys.remoteAddress, remoteAddress);
+        var requestWithAddress = request.addAttribute(AttributeKeys.remoteAddress, remoteAddress);
         var endpoint = new Endpoint("127.0.0.1", 0, authenticator, Optional.empty());
         return cluster.api(ApiLimits.DEFAULT, endpoint)
                 .function(SYSTEM)
                 .apply(
                         authorization.isEmpty()
-                                ? remoteRequest
-                                : remoteRequest.addHeader(
+                                ? requestWithAddress
+                                : requestWithAddress.addHeader(
                                         RawHeader.create("Authorization", authorization)))
                 .toCompletableFuture()
                 .join();
     }
 
-    private int status(String clientAddress, String authorization) throws Exception {
+    private int listVmsStatus(String clientAddress, String authorization) throws Exception {
         return send(HttpRequest.GET("/api/v1/vms"), clientAddress, authorization)
                 .status()
                 .intValue();
@@ -92,15 +92,15 @@ class TokenAuthenticationTest {
     @ParameterizedTest
     @ValueSource(strings = {"127.0.0.1", "127.1.2.3", "::1", "::ffff:127.0.0.1"})
     void loopbackClientNeedsNoToken(String clientAddress) throws Exception {
-        assertThat(status(clientAddress, "")).isEqualTo(200);
-        assertThat(status(clientAddress, "Bearer another")).isEqualTo(200);
+        assertThat(listVmsStatus(clientAddress, "")).isEqualTo(200);
+        assertThat(listVmsStatus(clientAddress, "Bearer another")).isEqualTo(200);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {REMOTE_ADDRESS, "2001:db8::7", "0.0.0.0"})
     void remoteClientNeedsExactToken(String clientAddress) throws Exception {
-        assertThat(status(clientAddress, "Bearer " + TOKEN)).isEqualTo(200);
-        assertThat(status(clientAddress, "bearer  " + TOKEN)).isEqualTo(200);
+        assertThat(listVmsStatus(clientAddress, "Bearer " + TOKEN)).isEqualTo(200);
+        assertThat(listVmsStatus(clientAddress, "bearer  " + TOKEN)).isEqualTo(200);
         for (var invalidHeader :
                 new String[] {
                     "",
@@ -111,7 +111,7 @@ class TokenAuthenticationTest {
                     "Bearer " + TOKEN + "=",
                     "Bearer " + TOKEN.substring(1)
                 }) {
-            assertThat(status(clientAddress, invalidHeader))
+            assertThat(listVmsStatus(clientAddress, invalidHeader))
                     .as("'%s'", invalidHeader)
                     .isEqualTo(401);
         }
@@ -131,14 +131,14 @@ class TokenAuthenticationTest {
     void acceptsAllClientsWhenNoTokenIsConfigured() throws Exception {
         authenticator = new SharedTokenAuth(Optional.empty());
 
-        assertThat(status(REMOTE_ADDRESS, "")).isEqualTo(200);
+        assertThat(listVmsStatus(REMOTE_ADDRESS, "")).isEqualTo(200);
     }
 
     @Test
     void unauthorizedRequestChangesNothingAndGetsHint() throws Exception {
         var createRequest =
                 HttpRequest.POST("/api/v1/vms")
-                        .withEntity(ContentTypes.APPLICATION_JSON, TestNode.spec("web"));
+                        .withEntity(ContentTypes.APPLICATION_JSON, TestNode.validVmSpec("web"));
 
         var response = send(createRequest, REMOTE_ADDRESS, "Bearer another");
 
@@ -223,14 +223,14 @@ class TokenAuthenticationTest {
     }
 
     @Test
-    void endpointIsOpenToAllUnlessItHasTokenOrBindsToLoopback() {
+    void endpointIsExposedUnlessItHasTokenOrBindsToLoopback() {
         var noToken = new SharedTokenAuth(Optional.empty());
 
-        assertThat(new Endpoint("0.0.0.0", 1, noToken, Optional.empty()).isOpenToAll()).isTrue();
-        assertThat(new Endpoint("192.0.2.1", 1, noToken, Optional.empty()).isOpenToAll()).isTrue();
-        assertThat(new Endpoint("0.0.0.0", 1, authenticator, Optional.empty()).isOpenToAll())
+        assertThat(new Endpoint("0.0.0.0", 1, noToken, Optional.empty()).isExposedWithoutToken()).isTrue();
+        assertThat(new Endpoint("192.0.2.1", 1, noToken, Optional.empty()).isExposedWithoutToken()).isTrue();
+        assertThat(new Endpoint("0.0.0.0", 1, authenticator, Optional.empty()).isExposedWithoutToken())
                 .isFalse();
-        assertThat(new Endpoint("127.0.0.1", 1, noToken, Optional.empty()).isOpenToAll()).isFalse();
-        assertThat(new Endpoint("localhost", 1, noToken, Optional.empty()).isOpenToAll()).isFalse();
+        assertThat(new Endpoint("127.0.0.1", 1, noToken, Optional.empty()).isExposedWithoutToken()).isFalse();
+        assertThat(new Endpoint("localhost", 1, noToken, Optional.empty()).isExposedWithoutToken()).isFalse();
     }
 }

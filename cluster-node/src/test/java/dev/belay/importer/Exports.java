@@ -193,7 +193,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     private static void addChunk(
             TarArchiveOutputStream tar, int number, byte[] chunk, String checksumSuffix)
             throws IOException {
-        var name = "%s/%08d".formatted(TestVmDescriptions.XVA_DISK, number);
+        var name = "%s/%08d".formatted(TestVmDescriptions.XVA_DISK_REF, number);
         var digest =
                 checksumSuffix.equals(".xxhash")
                         ? "%016X"

@@ -2,8 +2,8 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.hyperV;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.hyperVSettings;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,11 +18,11 @@ import org.junit.jupiter.api.Test;
 
 @SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 class HyperVReaderTest {
-    private final ForeignVm vm = parseSingleVm(VmcxWriter.write(hyperV()));
+    private final ForeignVm vm = parseSingleVm(VmcxWriter.write(hyperVSettings()));
 
     @Test
     void binaryAndXmlFormatsYieldSameVm() {
-        assertThat(parseSingleVm(TestVmDescriptions.hyperVXml(hyperV()))).isEqualTo(vm);
+        assertThat(parseSingleVm(TestVmDescriptions.hyperVXml(hyperVSettings()))).isEqualTo(vm);
     }
 
     @Test
@@ -53,13 +53,13 @@ class HyperVReaderTest {
 
     @Test
     void rejectsSavedStateFile() {
-        assertThat(importError(VmcxWriter.write(Map.of("savedstate/type", "Normal"))))
+        assertThat(expectImportError(VmcxWriter.write(Map.of("savedstate/type", "Normal"))))
                 .contains("Virtual Machines");
     }
 
     @Test
     void rejectsUnknownFormatVersion() {
-        assertThat(importError(minimalVmcx().putInt(10, 0x500).array())).contains("0x500");
+        assertThat(expectImportError(minimalVmcx().putInt(10, 0x500).array())).contains("0x500");
     }
 
     @Test
@@ -97,23 +97,23 @@ class HyperVReaderTest {
                 VmcxWriter.KEY_TABLE_OFFSET,
                 file.limit() - VmcxWriter.KEY_TABLE_OFFSET);
 
-        assertThat(importError(file.array())).contains("overlap");
+        assertThat(expectImportError(file.array())).contains("overlap");
     }
 
     @Test
     void rejectsKeyThatIsItsOwnParent() {
         var file = minimalVmcx().putShort(VmcxWriter.FIRST_KEY_OFFSET + 6, (short) 1);
 
-        assertThat(importError(file.putInt(VmcxWriter.FIRST_KEY_OFFSET + 8, 10).array()))
+        assertThat(expectImportError(file.putInt(VmcxWriter.FIRST_KEY_OFFSET + 8, 10).array()))
                 .contains("not connected");
     }
 
     @Test
     void rejectsOutOfBoundsCountsAndOffsets() {
-        assertThat(importError(minimalVmcx().putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, -1).array()))
+        assertThat(expectImportError(minimalVmcx().putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, -1).array()))
                 .contains("out of bounds");
         assertThat(
-                        importError(
+                        expectImportError(
                                 minimalVmcx()
                                         .putLong(VmcxWriter.OBJECT_LIST_OFFSET + 13, Long.MAX_VALUE)
                                         .array()))
@@ -128,7 +128,7 @@ class HyperVReaderTest {
         file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count)
                 .position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);
         for (int i = 0; i < count; i++) {
-            VmcxWriter.addObject(file, type, offset, length);
+            VmcxWriter.writeObjectEntry(file, type, offset, length);
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.belay.importer;
 
-import static dev.belay.importer.SampleDescriptions.LIBVIRT;
+import static dev.belay.importer.SampleDescriptions.LIBVIRT_XML;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -16,7 +16,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class LibvirtDomainReaderTest {
-    private final ForeignVm vm = parseSingleVm(LIBVIRT);
+    private final ForeignVm vm = parseSingleVm(LIBVIRT_XML);
 
     @Test
     void readsHardwareSettings() {
@@ -31,7 +31,7 @@ class LibvirtDomainReaderTest {
 
     @Test
     void secureBootNeedsEnrolledKeys() {
-        assertThat(parseSingleVm(LIBVIRT.replace("enabled='yes'", "enabled='no'")).firmware())
+        assertThat(parseSingleVm(LIBVIRT_XML.replace("enabled='yes'", "enabled='no'")).firmware())
                 .isEqualTo(Firmware.UEFI);
     }
 
@@ -59,7 +59,7 @@ class LibvirtDomainReaderTest {
     @Test
     void treatsEncryptedDiskAsExternal() {
         var encryptedVm =
-                parseSingleVm(LIBVIRT.replace("<shareable/>", "<encryption format='luks'/>"));
+                parseSingleVm(LIBVIRT_XML.replace("<shareable/>", "<encryption format='luks'/>"));
 
         assertThat(encryptedVm.disks().get(1).location())
                 .isEqualTo(new ForeignVm.ExternalDisk("/dev/vg/data"));
@@ -82,13 +82,13 @@ class LibvirtDomainReaderTest {
 
     @Test
     void rejectsGuestsThatCannotRunOnX86Kvm() {
-        assertThat(importError(LIBVIRT.replace("x86_64", "aarch64"))).contains("aarch64");
-        assertThat(importError(LIBVIRT.replace(">hvm<", ">xen<"))).contains("paravirtualized");
-        assertThat(importError(LIBVIRT.replace(">hvm<", ">exe<"))).contains("container");
+        assertThat(expectImportError(LIBVIRT_XML.replace("x86_64", "aarch64"))).contains("aarch64");
+        assertThat(expectImportError(LIBVIRT_XML.replace(">hvm<", ">xen<"))).contains("paravirtualized");
+        assertThat(expectImportError(LIBVIRT_XML.replace(">hvm<", ">exe<"))).contains("container");
     }
 
     @Test
     void rejectsUnknownDiskFormat() {
-        assertThat(importError(LIBVIRT.replace("qcow2", "nbd"))).contains("format 'nbd'");
+        assertThat(expectImportError(LIBVIRT_XML.replace("qcow2", "nbd"))).contains("format 'nbd'");
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.importer;
 import static dev.belay.importer.SampleDescriptions.GIB;
 import static dev.belay.importer.SampleDescriptions.OVF;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,7 +21,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class OvfReaderTest {
-    private final List<ForeignVm> vms = VmDescriptionParser.read(OVF.getBytes(UTF_8));
+    private final List<ForeignVm> vms = VmDescriptionParser.parse(OVF.getBytes(UTF_8));
     private final ForeignVm databaseVm = vms.getFirst();
     private final ForeignVm appVm = vms.getLast();
 
@@ -30,15 +30,15 @@ class OvfReaderTest {
         assertThat(vms)
                 .extracting(vm -> vm.name().orElseThrow())
                 .containsExactly("Database", "app");
-        var options =
+        var importOptions =
                 new ImportOptions(Optional.empty(), Optional.of(GuestOs.LINUX), List.of("br0"));
-        assertThat(VmMapping.ofAll(vms, options, Set.of("br0")))
-                .map(vm -> vm.spec().after().toString())
+        assertThat(VmMapping.ofAll(vms, importOptions, Set.of("br0")))
+                .map(vm -> vm.spec().startAfter().toString())
                 .containsExactly("[]", "[database]");
     }
 
     @Test
-    void readsOnlyDefaultConfiguration() {
+    void usesDefaultDeploymentConfiguration() {
         assertThat(databaseVm.cpus()).isEqualTo(2);
         assertThat(databaseVm.memoryMiB()).isEqualTo(6144);
     }
@@ -47,11 +47,11 @@ class OvfReaderTest {
     void usesFirstConfigurationWhenNoneIsDefault() {
         var content = OVF.replace("ovf:default=\"true\"", "").getBytes(UTF_8);
 
-        assertThat(VmDescriptionParser.read(content).getFirst().memoryMiB()).isEqualTo(2048);
+        assertThat(VmDescriptionParser.parse(content).getFirst().memoryMiB()).isEqualTo(2048);
     }
 
     @Test
-    void readsCompressedAndBlankDisks() {
+    void readsCompressedDisksAndBlankDisks() {
         var file = new ForeignVm.ImageFile("db.vmdk.gz", Optional.of("vmdk"), true);
 
         assertThat(databaseVm.disks())
@@ -95,15 +95,15 @@ class OvfReaderTest {
                                 "<(VirtualSystem(Collection)?) ", "<Content xsi:type='$1_Type' ")
                         .replaceAll("</VirtualSystem(Collection)?>", "</Content>");
 
-        assertThat(VmDescriptionParser.read(legacyOvf.getBytes(UTF_8))).isEqualTo(vms);
+        assertThat(VmDescriptionParser.parse(legacyOvf.getBytes(UTF_8))).isEqualTo(vms);
     }
 
     @Test
-    void rejectsUndeclaredAndDeltaDisks() {
-        assertThat(importError(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\"")))
+    void rejectsUndeclaredDisksAndDeltaDisks() {
+        assertThat(expectImportError(OVF.replace("fileRef=\"f2\"", "fileRef=\"f9\"")))
                 .contains("file 'f9'");
-        assertThat(importError(OVF.replace("/disk/app", "/disk/lost"))).contains("disk 'lost'");
-        assertThat(importError(OVF.replace("capacity=\"4096\"", "parentRef=\"db\"")))
+        assertThat(expectImportError(OVF.replace("/disk/app", "/disk/lost"))).contains("disk 'lost'");
+        assertThat(expectImportError(OVF.replace("capacity=\"4096\"", "parentRef=\"db\"")))
                 .contains("changes");
     }
 
@@ -166,16 +166,16 @@ class OvfReaderTest {
 
     @Test
     void rejectsInvalidDiskSizes() {
-        assertThat(importError(OVF.replace("${db.spool}", "${other}")))
+        assertThat(expectImportError(OVF.replace("${db.spool}", "${other}")))
                 .contains("disk size", "${other}");
-        assertThat(importError(OVF.replace("10^9", "10^99"))).contains("unit", "10^99");
-        assertThat(importError(OVF.replace("10^9", "2^62"))).contains("disk size");
+        assertThat(expectImportError(OVF.replace("10^9", "10^99"))).contains("unit", "10^99");
+        assertThat(expectImportError(OVF.replace("10^9", "2^62"))).contains("disk size");
     }
 
     @Test
     void rejectsZeroOrTooManyVms() {
-        assertThat(importError("<Envelope/>")).contains("no VM");
-        assertThat(importError("<Envelope>" + "<VirtualSystem/>".repeat(51) + "</Envelope>"))
+        assertThat(expectImportError("<Envelope/>")).contains("no VM");
+        assertThat(expectImportError("<Envelope>" + "<VirtualSystem/>".repeat(51) + "</Envelope>"))
                 .contains("50 VMs");
     }
 }

@@ -1,9 +1,9 @@
 package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.GIB;
-import static dev.belay.importer.SampleDescriptions.PROXMOX;
+import static dev.belay.importer.SampleDescriptions.PROXMOX_CONFIG;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -18,7 +18,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class ProxmoxReaderTest {
-    private final ForeignVm vm = parseSingleVm(PROXMOX);
+    private final ForeignVm vm = parseSingleVm(PROXMOX_CONFIG);
 
     @Test
     void readsCurrentSettingsAndIgnoresSnapshots() {
@@ -42,7 +42,7 @@ class ProxmoxReaderTest {
     }
 
     @Test
-    void readsFilesAndVolumesInBootOrder() {
+    void listsDisksInBootOrder() {
         var device = new ForeignVm.ImageFile("/dev/disk/by-id/wwn-7", Optional.of("raw"), false);
 
         assertThat(vm.disks())
@@ -65,7 +65,7 @@ class ProxmoxReaderTest {
     }
 
     @Test
-    void mapsTagToVlan() {
+    void readsNicsWithVlanTags() {
         assertThat(vm.nics())
                 .extracting(Nic::network, nic -> nic.mac().orElseThrow(), Nic::model, Nic::vlan)
                 .containsExactly(
@@ -82,19 +82,19 @@ class ProxmoxReaderTest {
 
     @Test
     void rejectsOutOfRangeNumbers() {
-        assertThat(importError(PROXMOX.replace("tag=30", "tag=4095"))).contains("VLAN ID", "4095");
-        assertThat(importError(PROXMOX.replace("2T", "99999999999T"))).contains("disk size");
-        assertThat(importError(PROXMOX.replace("cores: 3", "cores: 9999999999")))
+        assertThat(expectImportError(PROXMOX_CONFIG.replace("tag=30", "tag=4095"))).contains("VLAN ID", "4095");
+        assertThat(expectImportError(PROXMOX_CONFIG.replace("2T", "99999999999T"))).contains("disk size");
+        assertThat(expectImportError(PROXMOX_CONFIG.replace("cores: 3", "cores: 9999999999")))
                 .contains("CPU count");
     }
 
     @Test
     void rejectsContainer() {
-        assertThat(importError("arch: amd64\nmemory: 512\nrootfs: tank:a\n")).contains("container");
+        assertThat(expectImportError("arch: amd64\nmemory: 512\nrootfs: tank:a\n")).contains("container");
     }
 
     @Test
-    void warnsAboutNotesAndUnusedDisksAndFirewallRules() {
+    void warnsAboutNotesUnusedDisksAndFirewallRules() {
         assertThat(
                         String.join(
                                 " ",

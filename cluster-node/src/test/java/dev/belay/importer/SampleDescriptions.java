@@ -63,7 +63,7 @@ final class SampleDescriptions {
             checkpoint.vmState = "office.vmss"
             """;
 
-    static final String PROXMOX =
+    static final String PROXMOX_CONFIG =
             """
             #A note
             agent: enabled=1,fstrim_cloned_disks=1
@@ -95,7 +95,7 @@ final class SampleDescriptions {
             virtio0: tank:vm-7-disk-6,size=1G
             """;
 
-    static final String LIBVIRT =
+    static final String LIBVIRT_XML =
             """
             <domain type='kvm'>
               <name>ledger</name>
@@ -238,7 +238,7 @@ final class SampleDescriptions {
     private SampleDescriptions() {}
 
     /** Returns the settings of a generation 2 VM with two SCSI controllers and a checkpoint. */
-    static Map<String, Object> hyperV() {
+    static Map<String, Object> hyperVSettings() {
         var settings = MINIMAL_VM.hyperVSettings();
         settings.keySet().removeIf(path -> path.contains("controller0"));
         var biosPrefix = "_ac6b8dc1-3257-4a70-b1b2-a9c9215659ad_/";
@@ -267,7 +267,7 @@ final class SampleDescriptions {
     }
 
     /** Returns an {@code ova.xml} in which the given fields override the VM's defaults. */
-    static byte[] xva(Map<String, Object> overrides) {
+    static byte[] xvaDescription(Map<String, Object> overrides) {
         var vm = new HashMap<String, Object>();
         vm.put("name_label", "Files");
         vm.put("uuid", UUID);
@@ -292,11 +292,11 @@ final class SampleDescriptions {
                                 "VM_guest_metrics",
                                 "Ref:2",
                                 Map.of("os_version", Map.of("distro", "ubuntu"))),
-                        vbd("Ref:10", "Disk", 10, false, "Ref:20"),
-                        vbd("Ref:11", "Disk", 2, false, "Ref:21"),
-                        vbd("Ref:12", "CD", 3, true, "Ref:22"),
-                        vbd("Ref:13", "Disk", 4, true, "Ref:23"),
-                        vbd("Ref:14", "Disk", 5, false, "../Ref:24"),
+                        virtualBlockDevice("Ref:10", "Disk", 10, false, "Ref:20"),
+                        virtualBlockDevice("Ref:11", "Disk", 2, false, "Ref:21"),
+                        virtualBlockDevice("Ref:12", "CD", 3, true, "Ref:22"),
+                        virtualBlockDevice("Ref:13", "Disk", 4, true, "Ref:23"),
+                        virtualBlockDevice("Ref:14", "Disk", 5, false, "../Ref:24"),
                         xvaObject("VDI", "Ref:20", Map.of("virtual_size", GIB)),
                         xvaObject(
                                 "VDI", "Ref:21", Map.of("virtual_size", 2 * GIB, "sharable", true)),
@@ -318,7 +318,7 @@ final class SampleDescriptions {
                         xvaObject("network", "Ref:32", Map.of("name_label", "Pool network 0"))));
     }
 
-    private static Map<String, Object> vbd(
+    private static Map<String, Object> virtualBlockDevice(
             String id, String type, int position, boolean bootable, String vdi) {
         return xvaObject(
                 "VBD",
@@ -327,7 +327,7 @@ final class SampleDescriptions {
     }
 
     static ForeignVm parseSingleVm(byte[] content) {
-        var vms = VmDescriptionParser.read(content);
+        var vms = VmDescriptionParser.parse(content);
         assertThat(vms).hasSize(1);
         return vms.getFirst();
     }
@@ -341,7 +341,7 @@ final class SampleDescriptions {
     }
 
     /** Runs the action, expects an {@link ImportException}, and returns its message and remedy. */
-    static String importError(Runnable action) {
+    static String expectImportError(Runnable action) {
         try {
             action.run();
         } catch (ImportException e) {
@@ -350,11 +350,11 @@ final class SampleDescriptions {
         throw new AssertionError("Expected an ImportException");
     }
 
-    static String importError(byte[] content) {
-        return importError(() -> VmDescriptionParser.read(content));
+    static String expectImportError(byte[] content) {
+        return expectImportError(() -> VmDescriptionParser.parse(content));
     }
 
-    static String importError(String text) {
-        return importError(text.getBytes(UTF_8));
+    static String expectImportError(String text) {
+        return expectImportError(text.getBytes(UTF_8));
     }
 }

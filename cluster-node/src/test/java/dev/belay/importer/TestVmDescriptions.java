@@ -25,7 +25,7 @@ public record TestVmDescriptions(
         long diskBytes,
         boolean uefi) {
     /** The archive directory that holds the disk's chunks in an XVA export. */
-    public static final String XVA_DISK = "Ref:7";
+    public static final String XVA_DISK_REF = "Ref:7";
 
     public TestVmDescriptions(
             String name,
@@ -239,13 +239,13 @@ public record TestVmDescriptions(
                         xvaObject(
                                 "VBD",
                                 "Ref:6",
-                                Map.of("VDI", XVA_DISK, "userdevice", 0, "type", "Disk")),
+                                Map.of("VDI", XVA_DISK_REF, "userdevice", 0, "type", "Disk")),
                         xvaObject(
                                 "VIF",
                                 "Ref:2",
                                 Map.of("device", 0, "MAC", mac, "network", "Ref:3")),
                         xvaObject("network", "Ref:3", Map.of("name_label", network)),
-                        xvaObject("VDI", XVA_DISK, Map.of("virtual_size", diskBytes))));
+                        xvaObject("VDI", XVA_DISK_REF, Map.of("virtual_size", diskBytes))));
     }
 
     /** Returns a mutable map of the Hyper-V settings, keyed by path. */
@@ -274,10 +274,10 @@ public record TestVmDescriptions(
 
     static byte[] hyperVXml(Map<String, Object> settings) {
         var prolog = "\ufeff<?xml version=\"1.0\" encoding=\"UTF-16\" standalone=\"yes\"?>\r\n";
-        return (prolog + element("configuration", settings)).getBytes(UTF_16LE);
+        return (prolog + toXmlElement("configuration", settings)).getBytes(UTF_16LE);
     }
 
-    private static String element(String tag, Map<String, Object> settings) {
+    private static String toXmlElement(String tag, Map<String, Object> settings) {
         var content = new StringBuilder();
         var children = new TreeMap<String, Map<String, Object>>();
         settings.forEach((path, value) -> {
@@ -289,7 +289,7 @@ public record TestVmDescriptions(
                 children.computeIfAbsent(parts[0], _ -> new TreeMap<>()).put(parts[1], value);
             }
         });
-        children.forEach((child, childSettings) -> content.append(element(child, childSettings)));
+        children.forEach((child, childSettings) -> content.append(toXmlElement(child, childSettings)));
         return "<%1$s>\r\n%2$s</%1$s>\r\n".formatted(tag, content);
     }
 

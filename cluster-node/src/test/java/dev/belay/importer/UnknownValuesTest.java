@@ -1,10 +1,10 @@
 package dev.belay.importer;
 
-import static dev.belay.importer.SampleDescriptions.LIBVIRT;
+import static dev.belay.importer.SampleDescriptions.LIBVIRT_XML;
 import static dev.belay.importer.SampleDescriptions.OVF;
-import static dev.belay.importer.SampleDescriptions.PROXMOX;
+import static dev.belay.importer.SampleDescriptions.PROXMOX_CONFIG;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -19,39 +19,39 @@ import org.junit.jupiter.api.Test;
 class UnknownValuesTest {
     @Test
     void rejectsUnknownFirmware() {
-        var hyperVSettings = SampleDescriptions.hyperV();
+        var hyperVSettings = SampleDescriptions.hyperVSettings();
         hyperVSettings.put("properties/subtype", 2);
 
-        assertThat(importError(VmcxWriter.write(hyperVSettings))).contains("subtype: '2'");
-        assertThat(importError(VMX.replace("\"efi\"", "\"efi.\""))).contains("firmware: 'efi.'");
-        assertThat(importError(OVF.replace("\"efi\"", "\"pc\""))).contains("firmware: 'pc'");
-        assertThat(importError(OVF.replace("<Name>", "<BiosType>9</BiosType><Name>")))
+        assertThat(expectImportError(VmcxWriter.write(hyperVSettings))).contains("subtype: '2'");
+        assertThat(expectImportError(VMX.replace("\"efi\"", "\"efi.\""))).contains("firmware: 'efi.'");
+        assertThat(expectImportError(OVF.replace("\"efi\"", "\"pc\""))).contains("firmware: 'pc'");
+        assertThat(expectImportError(OVF.replace("<Name>", "<BiosType>9</BiosType><Name>")))
                 .contains("BiosType: '9'");
-        assertThat(importError(PROXMOX.replace("ovmf", "OVMF")))
+        assertThat(expectImportError(PROXMOX_CONFIG.replace("ovmf", "OVMF")))
                 .contains("'OVMF'", "seabios, ovmf");
-        assertThat(importError(LIBVIRT.replace("'efi'", "'uefi'"))).contains("firmware: 'uefi'");
+        assertThat(expectImportError(LIBVIRT_XML.replace("'efi'", "'uefi'"))).contains("firmware: 'uefi'");
         assertThat(
-                        importError(
-                                SampleDescriptions.xva(
+                        expectImportError(
+                                SampleDescriptions.xvaDescription(
                                         Map.of("HVM_boot_params", Map.of("firmware", "efi")))))
                 .contains("firmware: 'efi'");
     }
 
     @Test
     void rejectsUnknownValueInsteadOfDroppingDevice() {
-        assertThat(importError(VMX.replace("\"true\"", "\"ture\"")))
+        assertThat(expectImportError(VMX.replace("\"true\"", "\"ture\"")))
                 .contains("nvme0:0.present: 'ture'");
-        assertThat(importError("memory: 64\nagent: 1 # on\n")).contains("agent: '1 # on'");
-        assertThat(importError(OVF.replace(">17<", ">32<"))).contains("resource type", "'32'");
+        assertThat(expectImportError("memory: 64\nagent: 1 # on\n")).contains("agent: '1 # on'");
+        assertThat(expectImportError(OVF.replace(">17<", ">32<"))).contains("resource type", "'32'");
     }
 
     @Test
     void reportsUnknownBootDevice() {
         assertThat(warnings(parseSingleVm(VMX.replace("\"nvme0:0\"", "\"nvme0\""))))
                 .contains("device 'nvme0'");
-        assertThat(warnings(parseSingleVm(PROXMOX.replace(";sata1", ";sata2"))))
+        assertThat(warnings(parseSingleVm(PROXMOX_CONFIG.replace(";sata1", ";sata2"))))
                 .contains("device 'sata2'");
-        assertThat(importError(LIBVIRT.replace("order='2'", "order='b'")))
+        assertThat(expectImportError(LIBVIRT_XML.replace("order='2'", "order='b'")))
                 .contains("boot order: 'b'");
     }
 
@@ -63,11 +63,11 @@ class UnknownValuesTest {
 
     @Test
     void rejects4kLogicalSectorsButAccepts4kPhysicalSectors() {
-        var domainXml = LIBVIRT.replace("<shareable/>", "<blockio logical_block_size='4096'/>");
+        var domainXml = LIBVIRT_XML.replace("<shareable/>", "<blockio logical_block_size='4096'/>");
 
-        assertThat(importError(domainXml)).contains("sda", "4096 bytes");
+        assertThat(expectImportError(domainXml)).contains("sda", "4096 bytes");
         assertThat(parseSingleVm(domainXml.replace("logical", "physical")).disks()).hasSize(4);
-        assertThat(importError("memory: 64\nargs: -global scsi-hd.logical_block_size=4096\n"))
+        assertThat(expectImportError("memory: 64\nargs: -global scsi-hd.logical_block_size=4096\n"))
                 .contains("4096 bytes");
     }
 }

@@ -69,7 +69,7 @@ public final class VhdxWriter {
                 var oldData = Files.newInputStream(before);
                 var newData = Files.newInputStream(after)) {
             out.setLength(header.limit());
-            var bitmap = new BitSet();
+            var sectorBitmap = new BitSet();
             for (int block = 0; block < Files.size(after) / MIB; block++) {
                 header.putLong(
                         2 * MIB + 8 * block,
@@ -78,10 +78,10 @@ public final class VhdxWriter {
                                 block,
                                 oldData.readNBytes(MIB),
                                 newData.readNBytes(MIB),
-                                bitmap));
+                                sectorBitmap));
             }
             header.putLong(2 * MIB + 8 * BLOCKS_PER_GROUP, 3 * MIB | 6)
-                    .put(3 * MIB, bitmap.toByteArray());
+                    .put(3 * MIB, sectorBitmap.toByteArray());
             out.seek(0);
             out.write(header.array());
         }
@@ -89,7 +89,7 @@ public final class VhdxWriter {
 
     /** Appends the block's data if necessary, and returns its block table entry. */
     private static long writeBlock(
-            RandomAccessFile out, int block, byte[] oldData, byte[] newData, BitSet bitmap)
+            RandomAccessFile out, int block, byte[] oldData, byte[] newData, BitSet sectorBitmap)
             throws IOException {
         if (Arrays.equals(oldData, newData)) {
             return 0;
@@ -111,7 +111,7 @@ public final class VhdxWriter {
                 Arrays.fill(newData, offset, offset + SECTOR_BYTES, (byte) 0x55);
                 isFullyPresent = false;
             } else {
-                bitmap.set(block * (MIB / SECTOR_BYTES) + offset / SECTOR_BYTES);
+                sectorBitmap.set(block * (MIB / SECTOR_BYTES) + offset / SECTOR_BYTES);
             }
         }
         long fileOffset = out.length();

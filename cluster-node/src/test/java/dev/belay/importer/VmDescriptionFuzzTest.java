@@ -1,11 +1,11 @@
 package dev.belay.importer;
 
-import static dev.belay.importer.SampleDescriptions.LIBVIRT;
+import static dev.belay.importer.SampleDescriptions.LIBVIRT_XML;
 import static dev.belay.importer.SampleDescriptions.OVF;
-import static dev.belay.importer.SampleDescriptions.PROXMOX;
+import static dev.belay.importer.SampleDescriptions.PROXMOX_CONFIG;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.hyperV;
-import static dev.belay.importer.SampleDescriptions.xva;
+import static dev.belay.importer.SampleDescriptions.hyperVSettings;
+import static dev.belay.importer.SampleDescriptions.xvaDescription;
 import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -66,11 +66,11 @@ class VmDescriptionFuzzTest {
         return Stream.of(
                 Named.of("OVF", OVF.getBytes(UTF_8)),
                 Named.of("vmx", VMX.getBytes(UTF_8)),
-                Named.of("vmcx", VmcxWriter.write(hyperV())),
-                Named.of("Hyper-V XML", TestVmDescriptions.hyperVXml(hyperV())),
-                Named.of("Proxmox", PROXMOX.getBytes(UTF_8)),
-                Named.of("libvirt", LIBVIRT.getBytes(UTF_8)),
-                Named.of("XVA", xva(Map.of())));
+                Named.of("vmcx", VmcxWriter.write(hyperVSettings())),
+                Named.of("Hyper-V XML", TestVmDescriptions.hyperVXml(hyperVSettings())),
+                Named.of("Proxmox", PROXMOX_CONFIG.getBytes(UTF_8)),
+                Named.of("libvirt", LIBVIRT_XML.getBytes(UTF_8)),
+                Named.of("XVA", xvaDescription(Map.of())));
     }
 
     @ParameterizedTest
@@ -91,7 +91,7 @@ class VmDescriptionFuzzTest {
 
     static boolean isAccepted(byte[] content) {
         try {
-            VmMapping.ofAll(VmDescriptionParser.read(content), OPTIONS, Set.of("br0"))
+            VmMapping.ofAll(VmDescriptionParser.parse(content), OPTIONS, Set.of("br0"))
                     .forEach(VmDescriptionFuzzTest::assertValid);
             return true;
         } catch (ImportException e) {
@@ -131,7 +131,7 @@ class VmDescriptionFuzzTest {
     }
 
     static byte[] mutate(byte[] original, Random random) {
-        boolean isBinary = VmcxParser.matches(original);
+        boolean isBinary = VmcxParser.isVmcx(original);
         var content = original;
         for (int count = 1 + random.nextInt(3); count > 0 && content.length > 0; count--) {
             content =

@@ -1,9 +1,9 @@
 package dev.belay.importer;
 
-import static dev.belay.importer.SampleDescriptions.LIBVIRT;
+import static dev.belay.importer.SampleDescriptions.LIBVIRT_XML;
 import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_16;
@@ -67,31 +67,31 @@ class VmDescriptionParserTest {
     void rejectsXmlEntities() {
         var xml = "<!DOCTYPE domain [<!ENTITY n 'web'>]><domain><name>&n;</name></domain>";
 
-        assertThat(importError(xml)).contains("Remove the DOCTYPE");
-        assertThat(importError(xml.getBytes(UTF_16))).contains("Remove the DOCTYPE");
+        assertThat(expectImportError(xml)).contains("Remove the DOCTYPE");
+        assertThat(expectImportError(xml.getBytes(UTF_16))).contains("Remove the DOCTYPE");
     }
 
     @Test
     void acceptsXmlWithManyEscapedCharacters() {
         var description = "<description>" + "&lt;".repeat(110_000) + "</description><name>";
 
-        assertThat(parseSingleVm(LIBVIRT.replace("<name>", description)).name()).contains("ledger");
+        assertThat(parseSingleVm(LIBVIRT_XML.replace("<name>", description)).name()).contains("ledger");
     }
 
     @Test
     void rejectsDeeplyNestedXml() {
-        assertThat(importError("<value>".repeat(100_000))).contains("64 levels");
+        assertThat(expectImportError("<value>".repeat(100_000))).contains("64 levels");
     }
 
     @Test
     void rejectsTooManyElementsOrLines() {
-        assertThat(importError("<domain>" + "<a/>".repeat(200_000))).contains("200000 elements");
-        assertThat(importError(VMX + "\n".repeat(20_000))).contains("20000 lines");
+        assertThat(expectImportError("<domain>" + "<a/>".repeat(200_000))).contains("200000 elements");
+        assertThat(expectImportError(VMX + "\n".repeat(20_000))).contains("20000 lines");
     }
 
     @Test
     void rejectsOversizedFile() {
-        assertThat(importError(new byte[VmDescriptionParser.MAX_BYTES + 1])).contains("4 MiB");
+        assertThat(expectImportError(new byte[VmDescriptionParser.MAX_BYTES + 1])).contains("4 MiB");
     }
 
     @Test
@@ -104,33 +104,33 @@ class VmDescriptionParserTest {
                         MINIMAL_VM.hyperVXml(),
                         MINIMAL_VM.libvirt(),
                         MINIMAL_VM.xva())) {
-            assertThat(importError(Arrays.copyOf(content, content.length - 20)))
+            assertThat(expectImportError(Arrays.copyOf(content, content.length - 20)))
                     .contains("truncated");
         }
     }
 
     @Test
     void rejectsUnknownFormatAndListsSupportedFormats() {
-        assertThat(importError("")).contains("empty", ".vmx");
-        assertThat(importError("name: web\nmemoryMiB: 512\n")).contains("not a VM description");
-        assertThat(importError("QFI\0\nmemsize = 512\n")).contains("not a VM description");
-        assertThat(importError("<html/>")).contains("'html'");
+        assertThat(expectImportError("")).contains("empty", ".vmx");
+        assertThat(expectImportError("name: web\nmemoryMiB: 512\n")).contains("not a VM description");
+        assertThat(expectImportError("QFI\0\nmemsize = 512\n")).contains("not a VM description");
+        assertThat(expectImportError("<html/>")).contains("'html'");
     }
 
     @Test
     void usesDeclaredEncoding() {
         var xml =
-                "<?xml version='1.0' encoding='ISO-8859-1'?>" + LIBVIRT.replace("ledger<", "café<");
+                "<?xml version='1.0' encoding='ISO-8859-1'?>" + LIBVIRT_XML.replace("ledger<", "café<");
 
         assertThat(parseSingleVm(xml.getBytes(ISO_8859_1)).name()).contains("café");
-        assertThat(importError(xml.replace("ISO-8859-1", "runes"))).contains("encoding 'runes'");
+        assertThat(expectImportError(xml.replace("ISO-8859-1", "runes"))).contains("encoding 'runes'");
     }
 
     @Test
-    void truncatesAndSanitizesSourceTextInErrors() {
+    void shortensAndSanitizesInputQuotedInErrors() {
         var memory = "\u001b[2J" + "9".repeat(100_000);
 
-        assertThat(importError("memsize = " + memory))
+        assertThat(expectImportError("memsize = " + memory))
                 .contains("memory size")
                 .doesNotContain("\u001b")
                 .hasSizeLessThan(200);

@@ -2,10 +2,10 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.MINIMAL_VM;
 import static dev.belay.importer.SampleDescriptions.OVF;
-import static dev.belay.importer.SampleDescriptions.PROXMOX;
+import static dev.belay.importer.SampleDescriptions.PROXMOX_CONFIG;
 import static dev.belay.importer.SampleDescriptions.UUID;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -41,7 +41,7 @@ class VmMappingTest {
         return new ImportOptions(Optional.of(name), Optional.empty(), List.of("br0"));
     }
 
-    private static VmMapping map(String description, String... networkFlags) {
+    private static VmMapping mapVm(String description, String... networkFlags) {
         return VmMapping.of(parseSingleVm(description), optionsWithNetworks(networkFlags), BRIDGES);
     }
 
@@ -53,14 +53,14 @@ class VmMappingTest {
 
     @Test
     void mapsHardwareAndOmitsEfiAndTpmDisks() {
-        var mapping = map(PROXMOX, "br0");
+        var mapping = mapVm(PROXMOX_CONFIG, "br0");
         var spec = mapping.spec();
 
         assertThat(spec.level()).isEqualTo(ProtectionLevel.RESTART);
         assertThat(spec.guestAgent()).isTrue();
         assertThat(spec.firmware()).isEqualTo(Firmware.UEFI_SECURE);
         assertThat(spec.hardware())
-                .isEqualTo(Hardware.LEGACY.withTpm(Optional.of(true)).withUuid(Optional.of(UUID)));
+                .isEqualTo(Hardware.UNSPECIFIED.withTpm(Optional.of(true)).withUuid(Optional.of(UUID)));
         assertThat(spec.disks())
                 .containsExactly(
                         disk("disk1", 1536, DiskBus.SATA),
@@ -76,17 +76,17 @@ class VmMappingTest {
     }
 
     @Test
-    void disablesAbsentTpmAndDropsAllZeroUuid() {
+    void disablesAbsentTpmAndIgnoresNilUuid() {
         assertThat(
-                        map(LINUX_CONFIG + "smbios1: uuid=00000000-0000-0000-0000-000000000000")
+                        mapVm(LINUX_CONFIG + "smbios1: uuid=00000000-0000-0000-0000-000000000000")
                                 .spec()
                                 .hardware())
-                .isEqualTo(Hardware.LEGACY.withTpm(Optional.of(false)));
+                .isEqualTo(Hardware.UNSPECIFIED.withTpm(Optional.of(false)));
     }
 
     @Test
     void roundsSizesUpAndMapsUnknownSizeToZero() {
-        assertThat(map(LINUX_CONFIG + "ide0: a:b,size=1025K\nide1: a:c").spec().disks())
+        assertThat(mapVm(LINUX_CONFIG + "ide0: a:b,size=1025K\nide1: a:c").spec().disks())
                 .extracting(DiskSpec::sizeMiB)
                 .containsExactly(2, 0);
     }
@@ -107,29 +107,29 @@ class VmMappingTest {
 
     @Test
     void addsWindowsSpecificWarnings() {
-        assertThat(String.join("\n", map(VMX, "br0").warnings()))
+        assertThat(String.join("\n", mapVm(VMX, "br0").warnings()))
                 .contains("BitLocker", "BOOTX64.EFI", "static IP", "boot from SATA", "timeZone")
                 .contains("excludes level system", "'setup.iso'");
-        assertThat(map(LINUX_CONFIG + "virtio0: a:b").warnings()).isEmpty();
+        assertThat(mapVm(LINUX_CONFIG + "virtio0: a:b").warnings()).isEmpty();
     }
 
     @Test
     void warnsAboutVmWithoutDisks() {
-        assertThat(map(LINUX_CONFIG).warnings()).singleElement().asString().contains("no disks");
+        assertThat(mapVm(LINUX_CONFIG).warnings()).singleElement().asString().contains("no disks");
     }
 
     @Test
     void mapsVirtioScsiToSataForWindows() {
         var disks = "scsihw: virtio-scsi-pci\nscsi0: a:b\nvirtio0: a:c";
 
-        assertThat(map("name: web\nostype: win11\n" + disks).spec().disks())
+        assertThat(mapVm("name: web\nostype: win11\n" + disks).spec().disks())
                 .extracting(DiskSpec::bus)
                 .containsExactly(DiskBus.SATA, DiskBus.VIRTIO);
     }
 
     @Test
     void disksBeyondTheSixthSataPortBecomeVirtio() {
-        var mapping = map(LINUX_CONFIG + numberedLines(8, "scsi#: a:b#"));
+        var mapping = mapVm(LINUX_CONFIG + numberedLines(8, "scsi#: a:b#"));
 
         assertThat(mapping.spec().disks())
                 .filteredOn(disk -> disk.bus() == DiskBus.VIRTIO)
@@ -142,28 +142,28 @@ class VmMappingTest {
     void tpmStateCountsTowardDiskLimit() {
         var sixteenDisks = LINUX_CONFIG + numberedLines(16, "virtio#: a:b#");
 
-        assertThat(map(sixteenDisks).sourceDisks()).hasSize(16);
-        assertThat(importError(() -> map(sixteenDisks + "tpmstate0: a:t")))
+        assertThat(mapVm(sixteenDisks).sourceDisks()).hasSize(16);
+        assertThat(expectImportError(() -> mapVm(sixteenDisks + "tpmstate0: a:t")))
                 .contains("16 disks", "at most 15");
     }
 
     @Test
     void reportsExceededLimitBeforeMissingFlags() {
-        assertThat(importError(() -> map(numberedLines(5, "net#: e1000"))))
+        assertThat(expectImportError(() -> mapVm(numberedLines(5, "net#: e1000"))))
                 .contains("5 NICs")
                 .doesNotContain("--");
-        assertThat(importError(() -> map("cores: 65"))).contains("65 CPUs");
-        assertThat(importError(() -> map("memory: 15"))).contains("15 MiB");
-        assertThat(importError(() -> map("memory: 4294967808"))).contains("4 TiB");
-        assertThat(importError(() -> map("ide0: a:b,size=65T"))).contains("65 TiB", "ide0");
+        assertThat(expectImportError(() -> mapVm("cores: 65"))).contains("65 CPUs");
+        assertThat(expectImportError(() -> mapVm("memory: 15"))).contains("15 MiB");
+        assertThat(expectImportError(() -> mapVm("memory: 4294967808"))).contains("4 TiB");
+        assertThat(expectImportError(() -> mapVm("ide0: a:b,size=65T"))).contains("65 TiB", "ide0");
     }
 
     @Test
     void normalizesVmNames() {
-        assertThat(map(VMX, "br0").spec().name().value()).isEqualTo("the-buro-server");
-        assertThat(map(LINUX_CONFIG + "name: 2019_DC").spec().name().value())
+        assertThat(mapVm(VMX, "br0").spec().name().value()).isEqualTo("the-buro-server");
+        assertThat(mapVm(LINUX_CONFIG + "name: 2019_DC").spec().name().value())
                 .isEqualTo("vm-2019-dc");
-        assertThat(map(LINUX_CONFIG + "name: " + "abc ".repeat(20)).spec().name().value())
+        assertThat(mapVm(LINUX_CONFIG + "name: " + "abc ".repeat(20)).spec().name().value())
                 .hasSize(39);
     }
 
@@ -176,7 +176,7 @@ class VmMappingTest {
         assertThat(spec.name().value()).isEqualTo("new");
         assertThat(spec.guestOs()).isEqualTo(GuestOs.WINDOWS);
         assertThat(
-                        importError(() ->
+                        expectImportError(() ->
                                 VmMapping.of(
                                         parseSingleVm(LINUX_CONFIG),
                                         optionsWithName("?"),
@@ -186,50 +186,50 @@ class VmMappingTest {
 
     @Test
     void listsAllMissingFlagsInSingleError() {
-        assertThat(importError(() -> map("net0: e1000,bridge=Bob's LAN")))
+        assertThat(expectImportError(() -> mapVm("net0: e1000,bridge=Bob's LAN")))
                 .contains("unknown network", "'br0', 'br1'", "--name", "--system")
                 .contains("--network 'Bob'\\''s LAN=BRIDGE'");
     }
 
     @Test
-    void choosesBridgeByNetworkFlagThenDefaultFlagThenSourceName() {
+    void perNetworkFlagOverridesDefaultFlagAndSourceBridge() {
         var twoNics = LINUX_CONFIG + "net0: e1000,bridge=br0,tag=5\nnet1: e1000,bridge=br1,tag=6";
 
-        assertThat(map(twoNics).spec().nics())
+        assertThat(mapVm(twoNics).spec().nics())
                 .extracting(NicSpec::bridge, NicSpec::vlan)
                 .containsExactly(tuple("br0", Optional.of(5)), tuple("br1", Optional.of(6)));
-        assertThat(map(twoNics, "br1", "br1=br0:7").spec().nics())
+        assertThat(mapVm(twoNics, "br1", "br1=br0:7").spec().nics())
                 .extracting(NicSpec::bridge, NicSpec::vlan)
                 .containsExactly(tuple("br1", Optional.of(5)), tuple("br0", Optional.of(7)));
     }
 
     @Test
     void acceptsPunctuationInSourceNetworkName() {
-        var mapping = map(VMX.replace("Office LAN", "a=b: c"), "a=b: c=br1:9", "br0");
+        var mapping = mapVm(VMX.replace("Office LAN", "a=b: c"), "a=b: c=br1:9", "br0");
 
         assertThat(mapping.spec().nics()).extracting(NicSpec::bridge).containsExactly("br1", "br0");
     }
 
     @Test
     void omitsVlanWarningWhenFlagSpecifiesVlan() {
-        assertThat(map(VMX, "br0").warnings()).anyMatch(warning -> warning.contains("BRIDGE:VLAN"));
-        assertThat(map(VMX, "br0:4").warnings())
+        assertThat(mapVm(VMX, "br0").warnings()).anyMatch(warning -> warning.contains("BRIDGE:VLAN"));
+        assertThat(mapVm(VMX, "br0:4").warnings())
                 .noneMatch(warning -> warning.contains("BRIDGE:VLAN"));
     }
 
     @Test
     void warnsAboutMissingBridge() {
-        assertThat(map(VMX, "br9").warnings())
+        assertThat(mapVm(VMX, "br9").warnings())
                 .anyMatch(warning -> warning.contains("no bridge 'br9'"));
     }
 
     @Test
     void rejectsInvalidNetworkFlags() {
         for (var flag : List.of("", "nat=", "br0:", "br0:0", "br0:4095", "br0:1:2", "br 0")) {
-            assertThat(importError(() -> map(VMX, flag))).contains("[SOURCE=]BRIDGE[:VLAN]");
+            assertThat(expectImportError(() -> mapVm(VMX, flag))).contains("[SOURCE=]BRIDGE[:VLAN]");
         }
-        assertThat(importError(() -> map(VMX, "br0", "br1"))).contains("twice");
-        assertThat(importError(() -> map(VMX, "Ofice=br0")))
+        assertThat(expectImportError(() -> mapVm(VMX, "br0", "br1"))).contains("twice");
+        assertThat(expectImportError(() -> mapVm(VMX, "Ofice=br0")))
                 .contains("'Ofice'", "'Office LAN', 'nat'");
     }
 
@@ -239,7 +239,7 @@ class VmMappingTest {
         var nics =
                 "net0: e1000\nnet1: e1000=01:00:5e:00:00:01\nnet2: e1000=02:00:00:00:00:01\nnet3: e1000=02:00:00:00:00:01";
 
-        assertThat(map(LINUX_CONFIG + nics, "br0").spec().nics())
+        assertThat(mapVm(LINUX_CONFIG + nics, "br0").spec().nics())
                 .extracting(NicSpec::mac)
                 .containsExactly(
                         NicAddresses.generateMac(name, 0),
@@ -250,7 +250,7 @@ class VmMappingTest {
 
     @Test
     void appliesNamePrefixAndNetworkFlagsAcrossSeveralVms() {
-        var vms = VmDescriptionParser.read(OVF.getBytes(UTF_8));
+        var vms = VmDescriptionParser.parse(OVF.getBytes(UTF_8));
 
         assertThat(VmMapping.ofAll(vms, optionsWithName("shop"), BRIDGES))
                 .extracting(mapping -> mapping.spec().name().value())
@@ -264,7 +264,7 @@ class VmMappingTest {
     void rejectsDuplicateVmNames() {
         var vms = List.of(parseSingleVm(LINUX_CONFIG), parseSingleVm(LINUX_CONFIG + "name: WEB"));
 
-        assertThat(importError(() -> VmMapping.ofAll(vms, optionsWithNetworks(), BRIDGES)))
+        assertThat(expectImportError(() -> VmMapping.ofAll(vms, optionsWithNetworks(), BRIDGES)))
                 .contains("named 'web'");
     }
 }

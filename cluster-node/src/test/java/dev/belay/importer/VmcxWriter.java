@@ -34,19 +34,19 @@ final class VmcxWriter {
                 .putShort((short) 1)
                 .putShort((short) 1)
                 .putInt(0);
-        settings.forEach((path, value) -> writer.add("configuration/" + path, value));
+        settings.forEach((path, value) -> writer.writeSetting("configuration/" + path, value));
         int end = file.position();
         file.position(OBJECT_LIST_OFFSET).putInt(0x01110001).putInt(1);
-        addObject(file, 2, KEY_TABLE_OFFSET, end - KEY_TABLE_OFFSET);
+        writeObjectEntry(file, 2, KEY_TABLE_OFFSET, end - KEY_TABLE_OFFSET);
         return Arrays.copyOf(file.array(), end);
     }
 
     /** Writes an entry of an object list at the buffer's position. */
-    static void addObject(ByteBuffer file, int type, long offset, int length) {
+    static void writeObjectEntry(ByteBuffer file, int type, long offset, int length) {
         file.put((byte) type).putInt(0).putLong(offset).putInt(length).put((byte) 1);
     }
 
-    private void add(String path, Object value) {
+    private void writeSetting(String path, Object value) {
         switch (value) {
             case Integer number -> writeKey(path, 3, allocate(8).putLong(number));
             case Boolean flag -> writeKey(path, 8, allocate(4).putInt(flag ? 1 : 0));
@@ -70,7 +70,7 @@ final class VmcxWriter {
         file.putLong(0).put((byte) name.length).put(name).put(value.array());
     }
 
-    private static ByteBuffer allocate(int count) {
-        return ByteBuffer.allocate(count).order(ByteOrder.LITTLE_ENDIAN);
+    private static ByteBuffer allocate(int size) {
+        return ByteBuffer.allocate(size).order(ByteOrder.LITTLE_ENDIAN);
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.UUID;
 import static dev.belay.importer.SampleDescriptions.VMX;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
@@ -32,14 +32,14 @@ class VmxReaderTest {
     }
 
     @Test
-    void appliesDeclaredEncodingToTextAndEscapes() {
+    void decodesTextAndEscapeSequencesInDeclaredEncoding() {
         var text = ".encoding = \"windows-1252\"\r\nmemsize = \"64\"\r\ndisplayName = \"é|80\"\r\n";
 
         assertThat(parseSingleVm(text.getBytes(ISO_8859_1)).name()).contains("é€");
     }
 
     @Test
-    void listsBootDiskFirstThenDisksInNumericOrder() {
+    void listsBootDiskFirstAndOtherDisksInNumericOrder() {
         assertThat(vm.disks())
                 .extracting(Disk::id, Disk::controller)
                 .containsExactly(
@@ -69,12 +69,12 @@ class VmxReaderTest {
 
     @Test
     void rejectsEncryptedVm() {
-        assertThat(importError("displayName = \"a\"\nencryption.data = \"AAAA\"\n"))
+        assertThat(expectImportError("displayName = \"a\"\nencryption.data = \"AAAA\"\n"))
                 .contains("Decrypt");
     }
 
     @Test
     void rejectsDiskPathWithControlCharacter() {
-        assertThat(importError(VMX.replace("data.vmdk", "data|00.vmdk"))).contains("disk path");
+        assertThat(expectImportError(VMX.replace("data.vmdk", "data|00.vmdk"))).contains("disk path");
     }
 }

@@ -2,10 +2,10 @@ package dev.belay.importer;
 
 import static dev.belay.importer.SampleDescriptions.GIB;
 import static dev.belay.importer.SampleDescriptions.UUID;
-import static dev.belay.importer.SampleDescriptions.importError;
+import static dev.belay.importer.SampleDescriptions.expectImportError;
 import static dev.belay.importer.SampleDescriptions.parseSingleVm;
 import static dev.belay.importer.SampleDescriptions.warnings;
-import static dev.belay.importer.SampleDescriptions.xva;
+import static dev.belay.importer.SampleDescriptions.xvaDescription;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
@@ -20,7 +20,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class XvaReaderTest {
-    private final ForeignVm vm = parseSingleVm(xva(Map.of()));
+    private final ForeignVm vm = parseSingleVm(xvaDescription(Map.of()));
 
     @Test
     void readsVmAndSkipsSnapshots() {
@@ -34,7 +34,7 @@ class XvaReaderTest {
 
     @Test
     void readsExportedTemplateAsVm() {
-        assertThat(parseSingleVm(xva(Map.of("is_a_template", true)))).isEqualTo(vm);
+        assertThat(parseSingleVm(xvaDescription(Map.of("is_a_template", true)))).isEqualTo(vm);
     }
 
     @Test
@@ -61,29 +61,29 @@ class XvaReaderTest {
         var genericTemplate = Map.of("base_template_name", "Other install media");
 
         assertThat(vm.guestOs()).contains(GuestOs.WINDOWS);
-        assertThat(parseSingleVm(xva(Map.of("guest_metrics", "Ref:2"))).guestOs())
+        assertThat(parseSingleVm(xvaDescription(Map.of("guest_metrics", "Ref:2"))).guestOs())
                 .contains(GuestOs.LINUX);
-        assertThat(parseSingleVm(xva(Map.of("other_config", genericTemplate))).guestOs()).isEmpty();
+        assertThat(parseSingleVm(xvaDescription(Map.of("other_config", genericTemplate))).guestOs()).isEmpty();
     }
 
     @Test
     void warnsAboutFeaturesThatAreNotImported() {
-        assertThat(warnings(parseSingleVm(xva(Map.of("power_state", "Suspended")))))
+        assertThat(warnings(parseSingleVm(xvaDescription(Map.of("power_state", "Suspended")))))
                 .contains("'guest-tools.iso'", "xvdc may be shared", "Snapshots", "Saved memory")
                 .contains("--network SOURCE=BRIDGE:VLAN");
     }
 
     @Test
     void rejectsParavirtualizedGuest() {
-        assertThat(importError(xva(Map.of("HVM_boot_policy", ""))))
+        assertThat(expectImportError(xvaDescription(Map.of("HVM_boot_policy", ""))))
                 .contains("paravirtualized", "HVM");
-        assertThat(importError(xva(Map.of("domain_type", "pv_in_pvh"))))
+        assertThat(expectImportError(xvaDescription(Map.of("domain_type", "pv_in_pvh"))))
                 .contains("paravirtualized");
     }
 
     @Test
     void rejectsDiskReferenceThatIsUnknownOrContainsPath() {
-        assertThat(importError(xva(Map.of("VBDs", List.of("Ref:99"))))).contains("VBD 'Ref:99'");
-        assertThat(importError(xva(Map.of("VBDs", List.of("Ref:14"))))).contains("'../Ref:24'");
+        assertThat(expectImportError(xvaDescription(Map.of("VBDs", List.of("Ref:99"))))).contains("VBD 'Ref:99'");
+        assertThat(expectImportError(xvaDescription(Map.of("VBDs", List.of("Ref:14"))))).contains("'../Ref:24'");
     }
 }

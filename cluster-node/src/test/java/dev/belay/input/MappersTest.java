@@ -15,7 +15,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 class MappersTest {
     /** One component's Java name is another's wire name, and one looks like a getter. */
-    private record Renamed(
+    private record RecordWithWireNames(
             @WireName("z") String a,
             String unchanged,
             @WireName("a") String b,
@@ -24,7 +24,7 @@ class MappersTest {
     @JsonIgnoreProperties("z")
     private interface HidingMixIn {}
 
-    private static final Renamed VALUE = new Renamed("1", "2", "3", true);
+    private static final RecordWithWireNames VALUE = new RecordWithWireNames("1", "2", "3", true);
 
     static Stream<ObjectMapper> mappers() {
         return Stream.of(Mappers.PLAIN, Json.MAPPER, StoredJson.MAPPER);
@@ -36,12 +36,12 @@ class MappersTest {
         var json = "{'z':'1','unchanged':'2','a':'3','on':true}".replace('\'', '"');
 
         assertThat(mapper.writeValueAsString(VALUE)).isEqualToIgnoringWhitespace(json);
-        assertThat(mapper.readValue(json, Renamed.class)).isEqualTo(VALUE);
+        assertThat(mapper.readValue(json, RecordWithWireNames.class)).isEqualTo(VALUE);
     }
 
     @Test
     void mixInHidesComponentByWireName() throws IOException {
-        var mapper = Mappers.componentsOnly().addMixIn(Renamed.class, HidingMixIn.class).build();
+        var mapper = Mappers.fieldsOnlyBuilder().addMixIn(RecordWithWireNames.class, HidingMixIn.class).build();
 
         assertThat(mapper.writeValueAsString(VALUE)).doesNotContain("1").contains("2", "3");
     }

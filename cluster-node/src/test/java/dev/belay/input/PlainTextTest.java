@@ -22,7 +22,7 @@ class PlainTextTest {
         "'\\r\\nfirst\\r\\r\\n10 %\\r20 %', '\\nfirst\\n10 %\\n20 %'"
     })
     void stripsEscapeSequencesAndControlCharacters(String input, String expected) {
-        assertThat(PlainText.lastLines(unescape(input), 100))
+        assertThat(PlainText.sanitizedLastLines(unescape(input), 100))
                 .isEqualTo(unescape(expected).stripTrailing() + "\n");
     }
 
@@ -48,8 +48,8 @@ class PlainTextTest {
 
     @Test
     void returnsOnlyLastLines() {
-        assertThat(PlainText.lastLines("one\ntwo\nthree\n\n\n", 2)).isEqualTo("two\nthree\n");
-        assertThat(PlainText.lastLines("", 2)).isEmpty();
-        assertThat(PlainText.lastLines("\n \u001b[2J\n", 2)).isEmpty();
+        assertThat(PlainText.sanitizedLastLines("one\ntwo\nthree\n\n\n", 2)).isEqualTo("two\nthree\n");
+        assertThat(PlainText.sanitizedLastLines("", 2)).isEmpty();
+        assertThat(PlainText.sanitizedLastLines("\n \u001b[2J\n", 2)).isEmpty();
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class InstalledVersionsTest {
-    private static final String LOADER = "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2";
+    private static final String DYNAMIC_LOADER = "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2";
 
     @TempDir Path home;
     private InstalledVersions versions = new InstalledVersions(Path.of(""));
@@ -27,11 +27,11 @@ class InstalledVersionsTest {
     void install() throws IOException {
         versions = new InstalledVersions(home);
         installProgram("run/0.1.0/java/bin/java");
-        installProgram("run/0.1.0/qemu/" + LOADER);
+        installProgram("run/0.1.0/qemu/" + DYNAMIC_LOADER);
         installProgram("run/0.2.0/java/bin/java");
         installProgram("run/0.2.1/java/bin/java");
-        installProgram("run/qemu-old/" + LOADER);
-        installProgram("run/qemu-new/" + LOADER);
+        installProgram("run/qemu-old/" + DYNAMIC_LOADER);
+        installProgram("run/qemu-new/" + DYNAMIC_LOADER);
         Files.writeString(home.resolve("run/0.2.0/speaks"), "2\n");
         Files.writeString(home.resolve("run/0.2.1/speaks"), "2\n");
         link("run/0.2.0/qemu", "../qemu-old");
@@ -52,10 +52,10 @@ class InstalledVersionsTest {
 
     @Test
     void keepsPreviousVersionWhileRollbackIsPossible() throws IOException {
-        assertThat(runCleanup(1)).containsExactlyInAnyOrder("0.2.0", "qemu-old");
+        assertThat(cleanUpAtClusterVersion(1)).containsExactlyInAnyOrder("0.2.0", "qemu-old");
         assertThat(home.resolve("java/bin/java")).exists();
 
-        assertThat(runCleanup(2)).containsExactly("0.1.0");
+        assertThat(cleanUpAtClusterVersion(2)).containsExactly("0.1.0");
         assertThat(versions.get(Link.PREVIOUS)).isEmpty();
         assertThat(home.resolve("java")).as("legacy Java link").doesNotExist();
         assertThat(home.toFile().list()).containsExactlyInAnyOrder("run", "current", "newest");
@@ -67,18 +67,18 @@ class InstalledVersionsTest {
     @Test
     void keepsQemuThatIsInUse() throws IOException {
         var qemuProcess =
-                new ProcessBuilder(home.resolve("run/qemu-old").resolve(LOADER).toString(), "1000")
+                new ProcessBuilder(home.resolve("run/qemu-old").resolve(DYNAMIC_LOADER).toString(), "1000")
                         .start();
         try {
-            assertThat(runCleanup(2)).containsExactlyInAnyOrder("0.1.0", "0.2.0");
-            assertThat(home.resolve("run/qemu-old").resolve(LOADER)).exists();
+            assertThat(cleanUpAtClusterVersion(2)).containsExactlyInAnyOrder("0.1.0", "0.2.0");
+            assertThat(home.resolve("run/qemu-old").resolve(DYNAMIC_LOADER)).exists();
         } finally {
             qemuProcess.destroyForcibly().onExit().join();
         }
         assertThat(versions.deleteUnused(2, "old"::equals))
                 .as("QEMU is in use on another server")
                 .isEmpty();
-        assertThat(runCleanup(2)).containsExactly("qemu-old");
+        assertThat(cleanUpAtClusterVersion(2)).containsExactly("qemu-old");
     }
 
     /**
@@ -87,19 +87,19 @@ class InstalledVersionsTest {
      */
     @Test
     void keepsVersionThatIsBeingInstalled() throws IOException {
-        runCleanup(1);
+        cleanUpAtClusterVersion(1);
         installProgram("run/0.3.0/java/bin/java");
         assertThat(versions.deleteUnused(1, _ -> false)).isEmpty();
 
         Files.delete(home.resolve("newest"));
         link("newest", "run/0.3.0");
 
-        assertThat(runCleanup(1)).isEmpty();
+        assertThat(cleanUpAtClusterVersion(1)).isEmpty();
         assertThat(home.resolve("run/0.3.0")).exists();
     }
 
     /** Runs several cleanup passes, and returns the names of the deleted directories. */
-    private List<String> runCleanup(int clusterVersion) throws IOException {
+    private List<String> cleanUpAtClusterVersion(int clusterVersion) throws IOException {
         var deleted = new ArrayList<String>();
         for (int pass = 0; pass < 4; pass++) {
             deleted.addAll(versions.deleteUnused(clusterVersion, _ -> false));

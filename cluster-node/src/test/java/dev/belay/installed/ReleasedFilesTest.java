@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -44,18 +44,18 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("update")
 class ReleasedFilesTest {
     // Class names in the last release's jars. They do not follow renames.
-    private static final String RELEASED_MANIFEST = "dev.belay.qemu.replica.Manifest";
-    private static final String RELEASED_PAIR_STATE = "dev.belay.qemu.pair.PairState";
-    private static final String RELEASED_JSON = "dev.belay.qemu.host.StoredJson";
+    private static final String LAST_RELEASE_MANIFEST = "dev.belay.qemu.replica.Manifest";
+    private static final String LAST_RELEASE_PAIR_STATE = "dev.belay.qemu.pair.PairState";
+    private static final String LAST_RELEASE_JSON = "dev.belay.qemu.host.StoredJson";
 
-    private static Path releasedJars() {
+    private static Path lastReleaseJars() {
         return Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
     }
 
     /** Loads the last release with its own libraries, sharing only the JDK and {@link WireName}. */
     private static URLClassLoader lastReleaseClassLoader() throws IOException {
         var urls = new ArrayList<URL>();
-        try (var jars = Files.newDirectoryStream(releasedJars())) {
+        try (var jars = Files.newDirectoryStream(lastReleaseJars())) {
             for (var jar : jars) {
                 urls.add(jar.toUri().toURL());
             }
@@ -73,15 +73,15 @@ class ReleasedFilesTest {
     @ParameterizedTest
     @ValueSource(strings = {"package/belay.conf.example", "docker/belay.conf"})
     void lastReleaseSupportsShippedSettings(String file) throws IOException {
-        var configuration = Path.of("../deployment", file);
+        var configFile = Path.of("../deployment", file);
 
-        assertThat(configuration).exists();
-        assertThat(UnsupportedSettings.find(configuration, releasedJars())).isEmpty();
+        assertThat(configFile).exists();
+        assertThat(UnsupportedSettings.find(configFile, lastReleaseJars())).isEmpty();
     }
 
     @Test
     void findsSettingUnknownToOlderRelease(@TempDir Path directory) throws IOException {
-        var configuration =
+        var configFile =
                 Files.writeString(
                         directory.resolve("belay.conf"),
                         "belay { lease.duration = 4s, alerts.command = logger, uplinks.br0 = eno2 }");
@@ -90,28 +90,28 @@ class ReleasedFilesTest {
             jar.write("belay { lease.duration = 3s, uplinks {} }".getBytes(StandardCharsets.UTF_8));
         }
 
-        assertThat(UnsupportedSettings.find(configuration, directory))
+        assertThat(UnsupportedSettings.find(configFile, directory))
                 .containsExactly("belay.alerts.command");
     }
 
     /** The last release would ignore a new record component, and fail on a new enum constant. */
     @ParameterizedTest
-    @MethodSource("runtimeFileTypes")
-    void vmStateFilesHaveSameMembersAsInLastRelease(Class<?> type, String releasedName)
+    @MethodSource("vmStateFileTypes")
+    void vmStateFilesHaveSameMembersAsInLastRelease(Class<?> type, String nameInLastRelease)
             throws Exception {
         try (var releaseLoader = lastReleaseClassLoader()) {
             assertThat(memberNames(type))
-                    .isEqualTo(memberNames(releaseLoader.loadClass(releasedName)));
+                    .isEqualTo(memberNames(releaseLoader.loadClass(nameInLastRelease)));
         }
     }
 
-    static Stream<Arguments> runtimeFileTypes() {
+    static Stream<Arguments> vmStateFileTypes() {
         return Stream.of(
-                Arguments.of(Manifest.class, RELEASED_MANIFEST),
-                Arguments.of(Manifest.Phase.class, RELEASED_MANIFEST + "$Phase"),
-                Arguments.of(Manifest.WatchedProcess.class, RELEASED_MANIFEST + "$Leashed"),
-                Arguments.of(PairState.class, RELEASED_PAIR_STATE),
-                Arguments.of(PairState.Stage.class, RELEASED_PAIR_STATE + "$Stage"));
+                Arguments.of(Manifest.class, LAST_RELEASE_MANIFEST),
+                Arguments.of(Manifest.Phase.class, LAST_RELEASE_MANIFEST + "$Phase"),
+                Arguments.of(Manifest.WatchedProcess.class, LAST_RELEASE_MANIFEST + "$Leashed"),
+                Arguments.of(PairState.class, LAST_RELEASE_PAIR_STATE),
+                Arguments.of(PairState.Stage.class, LAST_RELEASE_PAIR_STATE + "$Stage"));
     }
 
     private static List<String> memberNames(Class<?> type) {
@@ -135,18 +135,18 @@ class ReleasedFilesTest {
                                                 8)))
                         .withNics(
                                 List.of(new NicSpec("br0", "52:54:00:00:00:01", Optional.empty())));
-        var runRight = new RunRight(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
-        var manifest = Manifest.starting(runRight, spec, List.of("bly0.0"), List.of()).toRunning();
+        var replicaId = new ReplicaId(vm, new Epoch(2), new ServerName("alpha"), new Incarnation(1));
+        var manifest = Manifest.starting(replicaId, spec, List.of("bly0.0"), List.of()).toRunning();
 
         try (var releaseLoader = lastReleaseClassLoader()) {
-            var mapper = releaseLoader.loadClass(RELEASED_JSON).getField("MAPPER").get(null);
+            var mapper = releaseLoader.loadClass(LAST_RELEASE_JSON).getField("MAPPER").get(null);
             var parsedManifest =
                     mapper.getClass()
                             .getMethod("readValue", String.class, Class.class)
                             .invoke(
                                     mapper,
                                     StoredJson.MAPPER.writeValueAsString(manifest),
-                                    releaseLoader.loadClass(RELEASED_MANIFEST));
+                                    releaseLoader.loadClass(LAST_RELEASE_MANIFEST));
             var json =
                     (String)
                             mapper.getClass()

@@ -22,12 +22,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 @Timeout(60)
 class ProgressJobTest {
-    private final CompletableFuture<Boolean> interrupted = new CompletableFuture<>();
-    private final CountDownLatch proceed = new CountDownLatch(1);
+    private final CompletableFuture<Boolean> wasTaskInterrupted = new CompletableFuture<>();
+    private final CountDownLatch releaseLatch = new CountDownLatch(1);
 
     @Test
     void encodesEachDistinctUpdateAsOneLine() {
-        ProgressJob.Task work =
+        ProgressJob.Task task =
                 job -> {
                     job.reportPercent(0);
                     job.reportPercent(0);
@@ -37,7 +37,7 @@ class ProgressJobTest {
                     job.send(ProgressLine.succeeded(Map.of("removed", List.of("a"))));
                 };
 
-        assertThat(lines(work))
+        assertThat(runAndReadLines(task))
                 .containsExactly(
                         "{'done':false,'percent':0}\n",
                         "{'done':false,'percent':25,'bytes':1,'totalBytes':4}\n",
@@ -47,13 +47,13 @@ class ProgressJobTest {
     }
 
     @Test
-    void reportsAnExceptionAsTheLastLine() {
-        ProgressJob.Task work =
+    void reportsExceptionAsLastLine() {
+        ProgressJob.Task task =
                 _ -> {
                     throw new IOException("full");
                 };
 
-        assertThat(lines(work)).containsExactly("{'done':false,'error':'full'}\n");
+        assertThat(runAndReadLines(task)).containsExactly("{'done':false,'error':'full'}\n");
     }
 
     @ParameterizedTest
@@ -64,20 +64,20 @@ class ProgressJobTest {
                 "{'done':false,'error':'full'}",
                 "{'done':true,'warning':'old','specification':{'disks':[],'kernel':null}}"
             })
-    void relaysTheLinesOfOtherNodesUnchanged(String line) throws JsonProcessingException {
+    void relaysLinesFromOtherNodesUnchanged(String line) throws JsonProcessingException {
         var json = line.replace('\'', '"');
 
         assertThat(ProgressLine.parse(json).toJson()).isEqualTo(json);
     }
 
     @Test
-    void cancelingTheStreamInterruptsTheWork() {
-        var job = new ProgressJob("test", this::block);
+    void cancelingStreamInterruptsTask() {
+        var job = new ProgressJob("test", this::blockUntilReleased);
         var kit = ActorTestKit.create();
         try {
             job.updates().take(1).to(Sink.ignore()).run(kit.system());
 
-            assertThat(interrupted.join()).isTrue();
+            assertThat(wasTaskInterrupted.join()).isTrue();
             assertThatThrownBy(job::disableCancellation).isInstanceOf(CancellationException.class);
         } finally {
             kit.shutdownTestKit();
@@ -85,43 +85,43 @@ class ProgressJobTest {
     }
 
     @Test
-    void committedWorkIsNotCanceled() {
-        var job = new ProgressJob("test", this::block);
+    void closeLeavesJobRunningOnceCancellationIsDisabled() {
+        var job = new ProgressJob("test", this::blockUntilReleased);
         assertThat(job.nextUpdate()).isPresent();
         job.disableCancellation();
 
         job.close();
-        proceed.countDown();
+        releaseLatch.countDown();
 
         assertThat(job.isCanceled()).isFalse();
-        assertThat(interrupted.join()).isFalse();
+        assertThat(wasTaskInterrupted.join()).isFalse();
     }
 
     @Test
-    void startedWorkNeedsNoReaderAndIsCanceledWithoutAnInterrupt() throws InterruptedException {
-        var job = new ProgressJob(proceed::countDown).start("test", this::block);
+    void closeCallsCancelHandlerInsteadOfInterrupting() throws InterruptedException {
+        var job = new ProgressJob(releaseLatch::countDown).start("test", this::blockUntilReleased);
         assertThat(job.awaitReader(Duration.ZERO)).isFalse();
 
         job.close();
 
         assertThat(job.isCanceled()).isTrue();
         assertThat(job.awaitReader(Duration.ZERO)).isTrue();
-        assertThat(interrupted.join()).isFalse();
+        assertThat(wasTaskInterrupted.join()).isFalse();
     }
 
-    private void block(ProgressJob job) {
+    private void blockUntilReleased(ProgressJob job) {
         job.reporter().reportPercent(1);
         try {
-            proceed.await();
-            interrupted.complete(Thread.interrupted());
+            releaseLatch.await();
+            wasTaskInterrupted.complete(Thread.interrupted());
         } catch (InterruptedException _) {
-            interrupted.complete(true);
+            wasTaskInterrupted.complete(true);
         }
     }
 
-    private static List<String> lines(ProgressJob.Task work) {
-        try (var lines = new ProgressChannel(new ProgressJob("test", work))) {
-            return Stream.generate(lines::read)
+    private static List<String> runAndReadLines(ProgressJob.Task task) {
+        try (var channel = new ProgressChannel(new ProgressJob("test", task))) {
+            return Stream.generate(channel::read)
                     .takeWhile(line -> line.length > 0)
                     .map(line -> new String(line, StandardCharsets.UTF_8).replace('"', '\''))
                     .toList();

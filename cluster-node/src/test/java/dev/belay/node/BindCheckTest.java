@@ -14,7 +14,7 @@ class BindCheckTest {
     private static final String PORT_SETTING = "belay.http.port";
 
     @Test
-    void suggestsSsCommandWhenPortIsInUse() throws IOException {
+    void explainsHowToFindProcessThatUsesPort() throws IOException {
         // The port must stay free after the socket is closed. Use an address that no other test
         // uses, and a port below the ephemeral range.
         var address = "127.31.7.5";

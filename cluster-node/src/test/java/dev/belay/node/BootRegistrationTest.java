@@ -18,13 +18,13 @@ class BootRegistrationTest {
         var registration = new BootRegistration(1, Duration.ofSeconds(24));
         var generationBySecond = new TreeMap<>(Map.of(0, 1, 100, 2, 110, 3, 200, 4));
 
-        var dueSeconds =
+        var registrationSeconds =
                 IntStream.range(0, 300)
                         .filter(second ->
-                                registration.isDueAgain(
+                                registration.shouldRegisterAgain(
                                         generationBySecond.floorEntry(second).getValue(),
                                         Duration.ofSeconds(second)));
 
-        assertThat(dueSeconds).containsExactly(134, 224);
+        assertThat(registrationSeconds).containsExactly(134, 224);
     }
 }

@@ -60,7 +60,7 @@ class DataDirectoryTest {
     }
 
     @Test
-    void rejectsDirectoryThatRequiresNewerBuild() {
+    void rejectsDirectoryThatRequiresNewerRelease() {
         DataDirectory.recordRequiredVersion(dir, "alpha", ClusterVersion.NEWEST + 1, "9.0");
 
         assertThatThrownBy(() -> DataDirectory.acquire(dir, "alpha"))

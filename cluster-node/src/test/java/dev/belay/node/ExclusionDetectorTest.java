@@ -20,7 +20,7 @@ class ExclusionDetectorTest {
     private final ExclusionDetector detector = new ExclusionDetector();
 
     private boolean isExcluded(int memberCount, boolean hasQuorum, Duration now) {
-        return detector.isExcluded(
+        return detector.updateAndCheckExcluded(
                 Collections.nCopies(memberCount, HEALTHY_VOTER), 3, hasQuorum, now);
     }
 
@@ -44,8 +44,8 @@ class ExclusionDetectorTest {
     @Test
     void doesNotCountReachableVoterThatIgnoresGossip() {
         var members = List.of(HEALTHY_VOTER, new VotingMember(true, false));
-        assertThat(detector.isExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
     }
 
     /**
@@ -59,8 +59,8 @@ class ExclusionDetectorTest {
                         HEALTHY_VOTER,
                         new VotingMember(true, false),
                         new VotingMember(false, false));
-        assertThat(detector.isExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isTrue();
     }
 
     @Test
@@ -70,16 +70,16 @@ class ExclusionDetectorTest {
                         HEALTHY_VOTER,
                         new VotingMember(true, false),
                         new VotingMember(false, true));
-        assertThat(detector.isExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
     }
 
     /** A voter that is merely down is left to the split brain resolver. */
     @Test
     void countsUnreachableVoterWhenNoVoterIgnoresGossip() {
         var members = List.of(HEALTHY_VOTER, new VotingMember(false, false));
-        assertThat(detector.isExcluded(members, 3, true, Duration.ZERO)).isFalse();
-        assertThat(detector.isExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, Duration.ZERO)).isFalse();
+        assertThat(detector.updateAndCheckExcluded(members, 3, true, AFTER_TIMEOUT)).isFalse();
     }
 
     /**

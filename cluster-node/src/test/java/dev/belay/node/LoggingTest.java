@@ -22,18 +22,18 @@ class LoggingTest {
     @Test
     void loggingDoesNotBlockWhenOutputIsStalled() {
         var unblocked = new CountDownLatch(1);
-        var log = new ByteArrayOutputStream();
+        var capturedOutput = new ByteArrayOutputStream();
         var originalOut = System.out;
         System.setOut(
                 new PrintStream(
-                        new BlockingOutputStream(unblocked, log), true, StandardCharsets.UTF_8));
+                        new BlockingOutputStream(unblocked, capturedOutput), true, StandardCharsets.UTF_8));
         try {
             assertTimeoutPreemptively(Duration.ofSeconds(30), LoggingTest::floodLog);
-            assertThat(log.size()).isZero();
+            assertThat(capturedOutput.size()).isZero();
 
             unblocked.countDown();
             await().atMost(Duration.ofSeconds(30))
-                    .until(() -> log.toString(StandardCharsets.UTF_8).contains(MESSAGE + " 99"));
+                    .until(() -> capturedOutput.toString(StandardCharsets.UTF_8).contains(MESSAGE + " 99"));
         } finally {
             unblocked.countDown();
             System.setOut(originalOut);

@@ -17,7 +17,7 @@ class NodeCommandTest {
 
     private record Result(int exitCode, String stderr) {}
 
-    private Result run(String config) throws IOException {
+    private Result runNode(String config) throws IOException {
         var file = Files.writeString(directory.resolve("belay.conf"), config);
         var originalErr = System.err;
         var stderr = new ByteArrayOutputStream();
@@ -32,7 +32,7 @@ class NodeCommandTest {
     @Test
     void reportsAllConfigErrorsAndExitsWithNonRetryableCode() throws IOException {
         var result =
-                run(
+                runNode(
                         """
                         belay {
                           node.name = alpha
@@ -55,7 +55,7 @@ class NodeCommandTest {
     @Test
     void exitsWithRetryableCodeWhenReferencedFileIsMissing() throws IOException {
         var result =
-                run(
+                runNode(
                         """
                         belay.node.name = alpha
                         belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = server } ]

@@ -11,20 +11,20 @@ import org.junit.jupiter.api.io.TempDir;
 class ProcessPriorityTest {
     @Test
     void writesNiceValueToAutogroupFile(@TempDir Path dir) throws IOException {
-        var autogroup = Files.writeString(dir.resolve("autogroup"), "/autogroup-7 nice 0\n");
+        var autogroupFile = Files.writeString(dir.resolve("autogroup"), "/autogroup-7 nice 0\n");
 
-        assertThat(ProcessPriority.raise(autogroup)).isTrue();
+        assertThat(ProcessPriority.raise(autogroupFile)).isTrue();
 
-        assertThat(autogroup).hasContent("-15");
+        assertThat(autogroupFile).hasContent("-15");
     }
 
     @Test
     void skipsWriteWhenNiceValueIsAlreadySet(@TempDir Path dir) throws IOException {
-        var autogroup = Files.writeString(dir.resolve("autogroup"), "/autogroup-7 nice -15\n");
+        var autogroupFile = Files.writeString(dir.resolve("autogroup"), "/autogroup-7 nice -15\n");
 
-        assertThat(ProcessPriority.raise(autogroup)).isTrue();
+        assertThat(ProcessPriority.raise(autogroupFile)).isTrue();
 
-        assertThat(autogroup).hasContent("/autogroup-7 nice -15");
+        assertThat(autogroupFile).hasContent("/autogroup-7 nice -15");
     }
 
     @Test

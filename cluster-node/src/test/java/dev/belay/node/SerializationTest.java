@@ -25,9 +25,9 @@ class SerializationTest {
 
     @Test
     void bindsAllPersistedAndMessageTypesToKryo() throws IOException {
-        var file = directory.resolve("node.conf");
+        var configFile = directory.resolve("node.conf");
         Files.writeString(
-                file,
+                configFile,
                 """
                 belay.node.name = alpha
                 belay.cluster.nodes = [ { name = alpha, address = 127.0.0.1, role = server } ]
@@ -38,14 +38,14 @@ class SerializationTest {
                                 pekko.actor.provider = local
                                 pekko.coordinated-shutdown.exit-jvm = off
                                 """)
-                        .withFallback(NodeSettings.load(file).pekkoConfig());
+                        .withFallback(NodeSettings.load(configFile).pekkoConfig());
         var system =
                 ActorSystem.create(
                         "bindings", BootstrapSetup.create(config).and(KryoSerializer.setup()));
         try {
             var serialization = SerializationExtension.get(system);
 
-            assertThat(registeredTypes())
+            assertThat(persistedAndMessageTypes())
                     .isNotEmpty()
                     .allSatisfy(type ->
                             assertThat(serialization.serializerFor(type))
@@ -55,7 +55,7 @@ class SerializationTest {
         }
     }
 
-    private static List<Class<?>> registeredTypes() {
+    private static List<Class<?>> persistedAndMessageTypes() {
         var types = new ArrayList<Class<?>>();
         var registry =
                 (KryoTypes.Registry)

@@ -25,7 +25,7 @@ class StartupRetryingFeedTest {
         }
 
         @Override
-        public CompletionStage<List<Entry>> read(long from, int max) {
+        public CompletionStage<List<Entry>> read(long fromOffset, int maxEntries) {
             return responses.remove();
         }
 
@@ -35,7 +35,7 @@ class StartupRetryingFeedTest {
         }
 
         @Override
-        public Runnable onAppend(Runnable listener) {
+        public Runnable addAppendListener(Runnable listener) {
             return () -> {};
         }
     }

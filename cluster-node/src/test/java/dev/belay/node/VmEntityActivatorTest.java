@@ -55,7 +55,7 @@ class VmEntityActivatorTest {
     }
 
     @Test
-    void activatesMissingEntitiesInPriorityOrder() {
+    void activatesInactiveEntitiesInPriorityOrder() {
         activeEntities.add(MEDIUM_PRIORITY_VM);
         try (var task = activatorTask()) {
             task.start();

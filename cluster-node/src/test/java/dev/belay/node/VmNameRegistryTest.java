@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Test;
 
 class VmNameRegistryTest {
     private static final VmName LOCALLY_KNOWN_VM = new VmName("known");
-    private static final VmName NEW_VM = new VmName("new");
+    private static final VmName VM_CREATED_ELSEWHERE = new VmName("new");
 
     @Test
     void queriesJournalOnlyWhenNameIsNotKnownLocally() {
@@ -19,14 +19,14 @@ class VmNameRegistryTest {
                         LOCALLY_KNOWN_VM::equals,
                         vm -> {
                             journalQueries.add(vm);
-                            return CompletableFuture.completedFuture(vm.equals(NEW_VM));
+                            return CompletableFuture.completedFuture(vm.equals(VM_CREATED_ELSEWHERE));
                         });
 
-        assertThat(registry.contains(LOCALLY_KNOWN_VM)).isCompletedWithValue(true);
+        assertThat(registry.hasEverExisted(LOCALLY_KNOWN_VM)).isCompletedWithValue(true);
         assertThat(journalQueries).isEmpty();
-        assertThat(registry.contains(NEW_VM))
+        assertThat(registry.hasEverExisted(VM_CREATED_ELSEWHERE))
                 .as("created on another node")
                 .isCompletedWithValue(true);
-        assertThat(registry.contains(new VmName("typo"))).isCompletedWithValue(false);
+        assertThat(registry.hasEverExisted(new VmName("typo"))).isCompletedWithValue(false);
     }
 }

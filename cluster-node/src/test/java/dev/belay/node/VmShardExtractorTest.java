@@ -20,11 +20,11 @@ class VmShardExtractorTest {
         return new Node(new ServerName(name), role, "10.0.0.1", 7355, voter, "");
     }
 
-    private static long shardCount(Node thirdNode) {
-        return shardCount(thirdNode, false);
+    private static long shardCountWithThirdNode(Node thirdNode) {
+        return shardCountWithThirdNode(thirdNode, false);
     }
 
-    private static long shardCount(Node thirdNode, boolean hasDynamicMembership) {
+    private static long shardCountWithThirdNode(Node thirdNode, boolean hasDynamicMembership) {
         var nodeDirectory =
                 new NodeDirectory(
                         new ServerName("alpha"),
@@ -45,7 +45,7 @@ class VmShardExtractorTest {
 
     @Test
     void usesFixedShardCountWhenStaticClusterHasWitness() {
-        assertThat(shardCount(node("witness", Role.WITNESS, true))).isEqualTo(10);
+        assertThat(shardCountWithThirdNode(node("witness", Role.WITNESS, true))).isEqualTo(10);
     }
 
     /**
@@ -54,13 +54,13 @@ class VmShardExtractorTest {
      */
     @Test
     void usesOneShardPerVmWhenClusterHasNoWitness() {
-        assertThat(shardCount(node("gamma", Role.SERVER, true))).isEqualTo(VM_COUNT);
+        assertThat(shardCountWithThirdNode(node("gamma", Role.SERVER, true))).isEqualTo(VM_COUNT);
     }
 
     /** A VM's shard must not change when a witness joins later. */
     @Test
     void usesOneShardPerVmWhenMembershipIsDynamic() {
-        assertThat(shardCount(node("witness", Role.WITNESS, true), true)).isEqualTo(VM_COUNT);
-        assertThat(shardCount(node("gamma", Role.SERVER, true), true)).isEqualTo(VM_COUNT);
+        assertThat(shardCountWithThirdNode(node("witness", Role.WITNESS, true), true)).isEqualTo(VM_COUNT);
+        assertThat(shardCountWithThirdNode(node("gamma", Role.SERVER, true), true)).isEqualTo(VM_COUNT);
     }
 }

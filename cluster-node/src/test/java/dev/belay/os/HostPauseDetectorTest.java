@@ -35,16 +35,16 @@ class HostPauseDetectorTest {
 
     @Test
     void delayBetweenClockReadsIsNotReportedAsPause() {
-        var lateSample = new ClockSample(50 * NANOS_PER_MILLI, 103, 3050 * NANOS_PER_MILLI);
-        assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(lateSample)).isNegative();
+        var delayedBeforeHardwareRead = new ClockSample(50 * NANOS_PER_MILLI, 103, 3050 * NANOS_PER_MILLI);
+        assertThat(new ClockSample(0, 100, 0).minPausedNanosUntil(delayedBeforeHardwareRead)).isNegative();
         assertThat(
-                        lateSample.minPausedNanosUntil(
+                        delayedBeforeHardwareRead.minPausedNanosUntil(
                                 new ClockSample(
                                         3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI)))
                 .isNegative();
-        var earlySample = new ClockSample(50 * NANOS_PER_MILLI, 100, 3050 * NANOS_PER_MILLI);
+        var delayedAfterHardwareRead = new ClockSample(50 * NANOS_PER_MILLI, 100, 3050 * NANOS_PER_MILLI);
         assertThat(
-                        earlySample.minPausedNanosUntil(
+                        delayedAfterHardwareRead.minPausedNanosUntil(
                                 new ClockSample(
                                         3100 * NANOS_PER_MILLI, 103, 3100 * NANOS_PER_MILLI)))
                 .isNegative();

@@ -3,7 +3,7 @@ package dev.belay.qemu;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 /** Starts a real QEMU without a guest OS, and connects to its QMP control socket. */
 public final class BareQemu implements AutoCloseable {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(60);
-    private static final RunRight RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId DUMMY_REPLICA_ID =
+            new ReplicaId(
                     new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
 
     private final Process process;
@@ -59,7 +59,7 @@ public final class BareQemu implements AutoCloseable {
     }
 
     public PairQmp qmp() {
-        return new PairQmp(RUN_RIGHT, () -> client);
+        return new PairQmp(DUMMY_REPLICA_ID, () -> client);
     }
 
     public ProcessHandle process() {

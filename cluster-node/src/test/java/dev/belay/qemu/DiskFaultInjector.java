@@ -16,25 +16,25 @@ final class DiskFaultInjector {
 
     /** Makes all further requests of this type fail. */
     static void failAll(PairQmp storageQmp, int diskIndex, String ioType) {
-        inject(storageQmp, diskIndex, rule(ioType));
+        inject(storageQmp, diskIndex, errorRule(ioType));
     }
 
     /** Makes all further reads of one sector fail. */
     static void failSectorReads(PairQmp storageQmp, int diskIndex, long sector) {
-        inject(storageQmp, diskIndex, rule("read").put("sector", sector));
+        inject(storageQmp, diskIndex, errorRule("read").put("sector", sector));
     }
 
-    private static ObjectNode rule(String ioType) {
+    private static ObjectNode errorRule(String ioType) {
         return QmpClient.arguments().put("event", "none").put("iotype", ioType).put("errno", EIO);
     }
 
-    private static void inject(PairQmp storageQmp, int diskIndex, ObjectNode rule) {
+    private static void inject(PairQmp storageQmp, int diskIndex, ObjectNode errorRule) {
         var blkdebugOptions =
                 QmpClient.arguments()
                         .put("driver", "blkdebug")
                         .put("node-name", "bad" + diskIndex)
                         .put("image", "lock" + diskIndex);
-        blkdebugOptions.putArray("inject-error").add(rule);
+        blkdebugOptions.putArray("inject-error").add(errorRule);
         storageQmp.run("blockdev-add", blkdebugOptions);
         var reopenArgs = QmpClient.arguments();
         reopenArgs
@@ -51,7 +51,7 @@ final class DiskFaultInjector {
      * Makes QEMU read a sector as the guest would. A read error is printed by QEMU and is not
      * reported to the caller.
      */
-    static void read(PairQmp guestQmp, int diskIndex, long sector) {
+    static void readSector(PairQmp guestQmp, int diskIndex, long sector) {
         var command = "qemu-io vd%d \"read %d %d\"";
         guestQmp.run(
                 "human-monitor-command",

@@ -180,26 +180,26 @@ final class KvmScenarios {
 
     private void awaitReplies() throws InterruptedException {
         for (var client : clients) {
-            client.awaitReplies(10);
+            client.awaitMoreReplies(10);
         }
     }
 
     private void assertConfinedKvm(QemuLab server, int epoch) throws IOException {
         assertThat(lab.qmp(server, epoch).run("query-accelerators").path("enabled").asText())
                 .isEqualTo("kvm");
-        RealConfinementTest.assertConfined(lab.qemu(server, epoch));
+        RealConfinementTest.assertConfined(lab.qemuProcess(server, epoch));
     }
 
     private void testServerChecks() throws IOException {
         var settings = lab.a.settings;
-        assertThat(KvmCheck.of(settings.qemuBinary()).orElseThrow().findFailure()).isEmpty();
+        assertThat(KvmCheck.of(settings.qemuBinary()).orElseThrow().bootAndFindFailure()).isEmpty();
 
         // One model is from Intel and the other from AMD, so the host lacks some features of at
         // least one.
         var cpus =
                 Stream.of("Skylake-Server", "EPYC")
                         .map(model ->
-                                GuestCpu.of(
+                                GuestCpu.detect(
                                         QemuSettingsBuilder.builder(settings).cpu(model).build()))
                         .toList();
         var cpuInfo = Files.readString(Path.of("/proc/cpuinfo"));
@@ -216,7 +216,7 @@ final class KvmScenarios {
     }
 
     private void testCpuFlags(VmSpec spec) throws Exception {
-        var cpu = new QemuInstallation(lab.a.settings).cpu().identity();
+        var cpu = new QemuInstallation(lab.a.settings).guestCpu().identity();
         System.out.println("measured: " + cpu.text());
         assertThat(cpu.flags()).containsAll(CpuFlags.HYPER_V);
         assertThat(cpu.scalesTsc())
@@ -224,9 +224,9 @@ final class KvmScenarios {
         withGuest(
                 spec.withGuestOs(GuestOs.WINDOWS)
                         .withHardware(
-                                Hardware.LEGACY
+                                Hardware.UNSPECIFIED
                                         .withCpu(Optional.of("x86-64-v2"))
-                                        .withFlags(cpu.flags())),
+                                        .withCpuFlagsAndDependencies(cpu.flags())),
                 PairPurpose.LOCKSTEP,
                 this::testTakeover);
     }
@@ -238,7 +238,7 @@ final class KvmScenarios {
         lab.kill(lab.a, 1);
         lab.start(lab.b, 3);
         assertConfinedKvm(lab.b, 3);
-        assertThat(lab.recordCount()).isGreaterThanOrEqualTo(acknowledged);
+        assertThat(lab.storedLineCount()).isGreaterThanOrEqualTo(acknowledged);
     }
 
     private void testMigration() throws Exception {
@@ -263,7 +263,7 @@ final class KvmScenarios {
         // At protection level SYSTEM, the packet filter drops IPv6. Use that to check that vhost
         // does not bypass the filter.
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv6(Duration.ofSeconds(1)));
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(3), ProtectionLevel.SYSTEM);
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(3), ProtectionLevel.SYSTEM);
         await().atMost(TIMEOUT).until(() -> !lab.isReachableOverIpv6(Duration.ofSeconds(1)));
         awaitReplies();
         testWatchdog(3);
@@ -279,20 +279,20 @@ final class KvmScenarios {
                 baseSpec.withNics(List.of(nic))
                         .withBoot(PairLab.bootWithArgument(baseSpec, "belay.shell=10"))
                         .withResolvedHardware(
-                                Hardware.LEGACY
+                                Hardware.UNSPECIFIED
                                         .withCpu(Optional.of("x86-64-v2"))
                                         .withRng(Optional.of(true))
                                         .withTpm(Optional.of(true)));
-        try (var network = new VlanNetwork(lab.a, () -> Takeover.announce(lab.qmp(lab.a, 1), 1))) {
-            VlanNetwork.ip("link add name taken link up0 type vlan id 20\n");
+        try (var network = new VlanNetwork(lab.a, () -> Takeover.announceGuest(lab.qmp(lab.a, 1), 1))) {
+            VlanNetwork.runIpBatch("link add name taken link up0 type vlan id 20\n");
             assertThat(VlanPort.findProblem(nic).orElseThrow()).contains("taken takes the frames");
-            VlanNetwork.ip("link del taken\n");
+            VlanNetwork.runIpBatch("link del taken\n");
             assertThat(VlanPort.findProblem(nic)).isEmpty();
             withGuest(
                     spec.atLevel(ProtectionLevel.RESTART),
                     PairPurpose.MIGRATION,
                     () -> {
-                        network.failUplink();
+                        network.failUplinkAndReroute();
                         awaitReplies();
                         // Traffic now goes through a tunnel, which must carry full-size frames
                         // including their VLAN tag.
@@ -303,7 +303,7 @@ final class KvmScenarios {
                         awaitReplies();
 
                         // Proxmox's bridges are often VLAN-aware.
-                        VlanNetwork.ip(
+                        VlanNetwork.runIpBatch(
                                 "link set dev %s type bridge vlan_filtering 1\n"
                                         .formatted(lab.a.bridge));
                         Tool.run(
@@ -320,21 +320,21 @@ final class KvmScenarios {
     }
 
     private void testWatchdog(int epoch) throws Exception {
-        var qemu = lab.qemu(lab.a, epoch);
-        lab.a.stopRenewing();
+        var qemu = lab.qemuProcess(lab.a, epoch);
+        lab.a.stopRenewingLease();
         await().atMost(TIMEOUT)
                 .until(() ->
                         Files.readString(Path.of("/proc/" + qemu.pid() + "/stat"))
                                 .contains(") T "));
         assertThat(lab.isReachableOverIpv4(Duration.ofSeconds(2))).isFalse();
-        lab.a.resumeRenewing();
+        lab.a.resumeRenewingLease();
         awaitReplies();
 
         // Close the hypervisor first, to prove that the kernel kills QEMU when the watchdog dies.
         lab.a.hypervisor().close();
         qemu.parent().orElseThrow().destroyForcibly();
         await().atMost(TIMEOUT).until(() -> !qemu.isAlive());
-        lab.a.reopen();
+        lab.a.simulateNodeRestart();
     }
 
     private void testTakeover() throws Exception {
@@ -352,7 +352,7 @@ final class KvmScenarios {
                 IdleEchoConnection.connect(lab.guestAddress(), 7, (int) TIMEOUT.toMillis())) {
             idleConnection.verifyEcho();
             awaitResult(
-                    lab.a.hypervisor().pairs().forceCheckpoint(lab.runRight(1), lab.runRight(2)));
+                    lab.a.hypervisor().pairs().forceCheckpoint(lab.replicaId(1), lab.replicaId(2)));
             failOver(lab.a, 1, lab.b, 2);
             long deadlineNanos =
                     System.nanoTime()
@@ -372,23 +372,23 @@ final class KvmScenarios {
             throws InterruptedException {
         lab.establishPair(from, primaryEpoch, to, secondaryEpoch);
         await().atMost(TIMEOUT)
-                .until(() -> from.hypervisor().checkpointCount(lab.runRight(primaryEpoch)) >= 3);
+                .until(() -> from.hypervisor().checkpointCount(lab.replicaId(primaryEpoch)) >= 3);
         awaitReplies();
     }
 
     private void failOver(QemuLab from, int failedEpoch, QemuLab to, int survivorEpoch)
             throws Exception {
-        lab.qemu(from, failedEpoch).destroyForcibly();
+        lab.qemuProcess(from, failedEpoch).destroyForcibly();
         RealPairTest.awaitEvent(to, ReplicaEvent.PeerLost.class);
         continueAlone(to, survivorEpoch, failedEpoch);
     }
 
-    private void continueAlone(QemuLab server, int survivorEpoch, int failedEpoch)
+    private void continueAlone(QemuLab server, int survivorEpoch, int peerEpoch)
             throws Exception {
         awaitResult(
                 server.hypervisor()
                         .pairs()
-                        .goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
+                        .goSolo(lab.replicaId(survivorEpoch), lab.replicaId(peerEpoch)));
         assertConfinedKvm(server, survivorEpoch);
         awaitReplies();
     }

@@ -29,15 +29,15 @@ class KvmTest {
     @BeforeAll
     @Timeout(value = 20, unit = TimeUnit.MINUTES)
     static void start(@TempDir Path dir) throws IOException {
-        var kvmProblem = LocalKvm.findFailure();
+        var kvmFailure = LocalKvm.findFailure();
         System.out.println(
-                kvmProblem
+                kvmFailure
                         .map("Using an emulated host: "::concat)
                         .orElse("Using this machine's KVM"));
         var builder =
                 new ProcessBuilder(
                         "../src/test/resources/java-with-kvm.sh",
-                        kvmProblem.isPresent() ? dir.toString() : "--here",
+                        kvmFailure.isPresent() ? dir.toString() : "--here",
                         "-Dbelay.deep=" + Boolean.getBoolean("belay.deep"),
                         KvmScenarios.class.getName());
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
@@ -56,7 +56,7 @@ class KvmTest {
     @ParameterizedTest
     @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "VLAN")
     void scenarioPassesOnKvm(KvmScenarios.Scenario scenario) throws IOException {
-        run(scenario);
+        assertScenarioPasses(scenario);
     }
 
     /**
@@ -64,11 +64,11 @@ class KvmTest {
      * that support, but some test machines do not.
      */
     @Test
-    void vlanSurvivesUplinkFailoverMigrationAndTakeover() throws IOException {
-        run(KvmScenarios.Scenario.VLAN);
+    void vlanSurvivesMigrationAndTakeoverAndUplinkFailover() throws IOException {
+        assertScenarioPasses(KvmScenarios.Scenario.VLAN);
     }
 
-    private static void run(KvmScenarios.Scenario scenario) throws IOException {
+    private static void assertScenarioPasses(KvmScenarios.Scenario scenario) throws IOException {
         System.out.println("Scenario " + scenario);
         scenarioProcess.outputWriter().append(scenario + "\n").flush();
 

@@ -8,7 +8,7 @@ import dev.belay.job.ProgressJob;
 import dev.belay.model.ClusterImage;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.ImageStore.Registrar;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -54,8 +54,8 @@ class LocalImageStoreTest {
 
     @BeforeEach
     void installFakeQemuImg() {
-        settings = NoQemuSettings.create(dir, Optional.empty());
-        TestProgram.write(
+        settings = SettingsWithoutQemu.create(dir, Optional.empty());
+        TestProgram.writeScript(
                 settings.qemuImg(),
                 """
                 #!/bin/sh
@@ -89,17 +89,17 @@ class LocalImageStoreTest {
         return Optional.empty();
     }
 
-    private static GuestChannel startImport(
-            LocalImageStore imageStore, Path file, Registrar admission) {
+    private static DataChannel startImport(
+            LocalImageStore imageStore, Path file, Registrar registrar) {
         return new ProgressChannel(
-                imageStore.add("debian", file.toString(), admission).toCompletableFuture().join());
+                imageStore.startImport("debian", file.toString(), registrar).toCompletableFuture().join());
     }
 
     /**
      * Returns the last progress message. The import has finished changing files when this method
      * returns.
      */
-    private static String readLastLine(GuestChannel channel) throws IOException {
+    private static String lastProgressMessage(DataChannel channel) throws IOException {
         try (channel) {
             var last = "";
             for (var chunk = channel.read(); chunk.length > 0; chunk = channel.read()) {
@@ -109,7 +109,7 @@ class LocalImageStoreTest {
         }
     }
 
-    private void assertNothingIsLeft() {
+    private void assertNoImageOrFileExists() {
         assertThat(registeredImages).isEmpty();
         assertThat(settings.disksDir().resolve("images")).isEmptyDirectory();
     }
@@ -118,26 +118,26 @@ class LocalImageStoreTest {
     void isoIsCopiedCompletely() throws IOException {
         var channel = startImport(storeWithUnlimitedSpace(), writeIso(), this::register);
 
-        assertThat(readLastLine(channel)).contains("\"done\":true");
+        assertThat(lastProgressMessage(channel)).contains("\"done\":true");
 
         assertThat(registeredImages.getFirst().bytes()).isEqualTo(IMAGE_BYTES);
     }
 
     @Test
     void largeImportQueuesBehindOtherTransfers() throws IOException {
-        TestProgram.write(
+        TestProgram.writeScript(
                 settings.qemuImg(),
                 Files.readString(settings.qemuImg()).replace("81920", "9000000000"));
         var imageStore = storeWithUnlimitedSpace();
-        try (var _ = imageStore.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+        try (var _ = imageStore.bulkQueue().acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var _ =
                         imageStore
                                 .bulkQueue()
-                                .enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
+                                .acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {});
                 var channel = startImport(imageStore, writeFileWithMagic(""), this::register)) {
             assertThat(new String(channel.read(), StandardCharsets.UTF_8))
                     .contains("waitingFor", "resyncs");
-            assertNothingIsLeft();
+            assertNoImageOrFileExists();
         }
     }
 
@@ -148,7 +148,7 @@ class LocalImageStoreTest {
         assertThatThrownBy(() -> startImport(fullStore, writeFileWithMagic(""), this::register))
                 .hasMessageContaining("Free up space");
 
-        assertNothingIsLeft();
+        assertNoImageOrFileExists();
     }
 
     @Test
@@ -159,9 +159,9 @@ class LocalImageStoreTest {
                         writeFileWithMagic(""),
                         this::register);
 
-        assertThat(readLastLine(channel)).contains("0 MiB are free", "Free up space");
+        assertThat(lastProgressMessage(channel)).contains("0 MiB are free", "Free up space");
 
-        assertNothingIsLeft();
+        assertNoImageOrFileExists();
     }
 
     @Test
@@ -172,9 +172,9 @@ class LocalImageStoreTest {
                         writeIso(),
                         this::register);
 
-        assertThat(readLastLine(channel)).contains("Free up space");
+        assertThat(lastProgressMessage(channel)).contains("Free up space");
 
-        assertNothingIsLeft();
+        assertNoImageOrFileExists();
     }
 
     @Test
@@ -186,7 +186,7 @@ class LocalImageStoreTest {
                 .hasMessageContaining("Free up space");
 
         assertThat(imageStore.problems().get(IMAGE.reference())).contains("Free up space");
-        assertNothingIsLeft();
+        assertNoImageOrFileExists();
     }
 
     /**
@@ -194,16 +194,16 @@ class LocalImageStoreTest {
      * the channel.
      */
     @Test
-    void isoTruncatedDuringImportIsRejected() throws IOException {
+    void rejectsIsoThatIsTruncatedDuringImport() throws IOException {
         var file = writeIso();
         var channel = startImport(storeWithUnlimitedSpace(), file, this::register);
         try (var out = new RandomAccessFile(file.toFile(), "rw")) {
             out.setLength(IMAGE_BYTES / 2);
         }
 
-        assertThat(readLastLine(channel)).contains("changed while");
+        assertThat(lastProgressMessage(channel)).contains("changed while");
 
-        assertNothingIsLeft();
+        assertNoImageOrFileExists();
     }
 
     /** Simulates a client whose request timed out while the file was being inspected. */
@@ -220,7 +220,7 @@ class LocalImageStoreTest {
                         new ProgressJob(() -> {}))
                 .run(_ -> {}, Duration.ofMillis(1));
 
-        assertNothingIsLeft();
+        assertNoImageOrFileExists();
     }
 
     /**
@@ -233,8 +233,8 @@ class LocalImageStoreTest {
         Files.writeString(directory.resolve(IMAGE.reference()), "old");
 
         try (var hypervisor = new QemuHypervisor(settings)) {
-            hypervisor.replicas().moveDisksAside().toCompletableFuture().join();
-            hypervisor.replicas().moveDisksAside().toCompletableFuture().join();
+            hypervisor.replicas().archivePreviousClusterDisks().toCompletableFuture().join();
+            hypervisor.replicas().archivePreviousClusterDisks().toCompletableFuture().join();
         }
 
         assertThat(directory.resolve("before-this-cluster").resolve(IMAGE.reference()))

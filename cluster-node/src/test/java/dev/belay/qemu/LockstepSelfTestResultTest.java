@@ -30,13 +30,13 @@ class LockstepSelfTestResultTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private final AtomicInteger runCount = new AtomicInteger();
+    private final AtomicInteger trialCount = new AtomicInteger();
     private final AtomicInteger closeCount = new AtomicInteger();
 
     private final class TrialWithFailingCleanup implements LockstepSelfTest.Trial {
         @Override
         public void run(Duration timeout) {
-            runCount.incrementAndGet();
+            trialCount.incrementAndGet();
         }
 
         @Override
@@ -51,13 +51,13 @@ class LockstepSelfTestResultTest {
         Files.createFile(dir.resolve("qemu"));
     }
 
-    private LockstepSelfTest selfTest(Optional<Path> resultsDir) {
-        return selfTest(resultsDir, "6.12.1", 2_400_000);
+    private LockstepSelfTest newSelfTest(Optional<Path> resultsDir) {
+        return newSelfTest(resultsDir, "6.12.1", 2_400_000);
     }
 
-    private LockstepSelfTest selfTest(
+    private LockstepSelfTest newSelfTest(
             Optional<Path> resultsDir, String kernelVersion, long tscKhz) {
-        var settings = NoQemuSettings.create(dir, resultsDir);
+        var settings = SettingsWithoutQemu.create(dir, resultsDir);
         return new LockstepSelfTest(
                 settings,
                 QemuBuild.of(settings.qemuBinary()).orElseThrow(),
@@ -72,20 +72,20 @@ class LockstepSelfTestResultTest {
     @Test
     void cachesSuccessEvenIfCleanupFails() {
         var resultsDir = Optional.of(dir.resolve("results"));
-        var firstRun = selfTest(resultsDir);
-        firstRun.start();
-        await().atMost(Duration.ofSeconds(60)).until(() -> firstRun.problem().isEmpty());
-        assertThat(runCount).hasValue(1);
-        var secondRun = selfTest(resultsDir);
-        secondRun.start();
-        assertThat(secondRun.problem()).isEmpty();
-        assertThat(runCount).hasValue(1);
+        var selfTest = newSelfTest(resultsDir);
+        selfTest.start();
+        await().atMost(Duration.ofSeconds(60)).until(() -> selfTest.problem().isEmpty());
+        assertThat(trialCount).hasValue(1);
+        var afterRestart = newSelfTest(resultsDir);
+        afterRestart.start();
+        assertThat(afterRestart.problem()).isEmpty();
+        assertThat(trialCount).hasValue(1);
     }
 
     @Test
     void reportsLockOwnerWhileWaitingForLock() throws IOException {
         var lock = Files.createDirectories(dir.resolve("results")).resolve("lock");
-        var selfTest = selfTest(Optional.of(dir.resolve("results")));
+        var selfTest = newSelfTest(Optional.of(dir.resolve("results")));
         try (var channel =
                 FileChannel.open(lock, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
             channel.lock();
@@ -96,36 +96,36 @@ class LockstepSelfTestResultTest {
                             selfTest.problem()
                                     .filter(problem -> problem.contains("bravo (process 7)"))
                                     .isPresent());
-            assertThat(runCount).hasValue(0);
+            assertThat(trialCount).hasValue(0);
         }
         await().atMost(Duration.ofSeconds(60)).until(() -> selfTest.problem().isEmpty());
-        assertThat(runCount).hasValue(1);
+        assertThat(trialCount).hasValue(1);
     }
 
     @Test
     void failedCleanupOfEarlierTrialDoesNotDisableLockstep() throws IOException {
         Files.createDirectories(dir.resolve("data/trial"));
-        var selfTest = selfTest(Optional.empty());
+        var selfTest = newSelfTest(Optional.empty());
         selfTest.start();
         await().atMost(Duration.ofSeconds(60)).until(() -> closeCount.get() == 1);
         await().atMost(Duration.ofSeconds(60))
                 .during(Duration.ofMillis(200))
                 .until(() -> selfTest.problem().isEmpty());
-        assertThat(runCount).hasValue(0);
+        assertThat(trialCount).hasValue(0);
     }
 
     @Test
-    void cachedSuccessIgnoresTscJitterButNotKernelChange() {
+    void cachedSuccessSurvivesTscJitterButNotKernelChange() {
         var resultsDir = Optional.of(dir.resolve("results"));
-        var firstRun = selfTest(resultsDir, "6.12.1", 2_400_000);
-        firstRun.start();
-        await().atMost(Duration.ofSeconds(60)).until(firstRun::hasPassed);
+        var selfTest = newSelfTest(resultsDir, "6.12.1", 2_400_000);
+        selfTest.start();
+        await().atMost(Duration.ofSeconds(60)).until(selfTest::hasPassed);
 
-        assertThat(selfTest(resultsDir, "6.12.1", 2_400_017).hasPassed()).isTrue();
-        var afterKernelUpdate = selfTest(resultsDir, "6.12.2", 2_400_000);
+        assertThat(newSelfTest(resultsDir, "6.12.1", 2_400_017).hasPassed()).isTrue();
+        var afterKernelUpdate = newSelfTest(resultsDir, "6.12.2", 2_400_000);
         assertThat(afterKernelUpdate.hasPassed()).isFalse();
         afterKernelUpdate.start();
         await().atMost(Duration.ofSeconds(60)).until(() -> afterKernelUpdate.problem().isEmpty());
-        assertThat(runCount).hasValue(2);
+        assertThat(trialCount).hasValue(2);
     }
 }

@@ -24,10 +24,10 @@ class MissingSourceImageTest {
 
     @Test
     void serverWithDiskCopyNeedsNoImage() throws IOException {
-        var settings = NoQemuSettings.create(directory, Optional.empty());
+        var settings = SettingsWithoutQemu.create(directory, Optional.empty());
         var diskCopies = new DiskCopyFiles(settings);
         var check = new SpecCheck(new QemuInstallation(settings));
-        var image = directory.resolve("gone.raw").toString();
+        var missingImage = directory.resolve("gone.raw").toString();
         var spec =
                 VmSpec.of(new VmName("web"), 128)
                         .withDisks(
@@ -35,14 +35,14 @@ class MissingSourceImageTest {
                                         new DiskSpec(
                                                 "root",
                                                 DiskKind.MIRRORED,
-                                                Optional.of(image),
+                                                Optional.of(missingImage),
                                                 "raw",
                                                 0)))
                         .withPriority(0);
         assertThat(check.problems(diskCopies.withoutUnneededImages(spec)))
                 .singleElement()
                 .asString()
-                .contains(image);
+                .contains(missingImage);
 
         var vmDirectory = Files.createDirectories(diskCopies.paths().root().resolve("web"));
         Files.writeString(vmDirectory.resolve("root.raw"), "data");

@@ -7,7 +7,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.SyncStage;
 import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.KernelBoot;
@@ -45,7 +45,7 @@ final class PairLab implements AutoCloseable {
     final QemuLab b;
 
     /** The progress reports of the latest sync, in order. */
-    final ConcurrentLinkedQueue<String> progress = new ConcurrentLinkedQueue<>();
+    final ConcurrentLinkedQueue<String> progressReports = new ConcurrentLinkedQueue<>();
 
     private VmSpec spec;
 
@@ -103,8 +103,8 @@ final class PairLab implements AutoCloseable {
                 .withLevel(ProtectionLevel.SYSTEM);
     }
 
-    RunRight runRight(int epoch) {
-        return a.runRight(VM, epoch);
+    ReplicaId replicaId(int epoch) {
+        return a.replicaId(VM, epoch);
     }
 
     String guestAddress() {
@@ -137,7 +137,7 @@ final class PairLab implements AutoCloseable {
                 server.hypervisor()
                         .replicas()
                         .start(
-                                runRight(epoch),
+                                replicaId(epoch),
                                 spec(),
                                 epoch == 1 ? DiskHistory.NONE : DiskHistory.HAS_RUN));
         a.awaitEcho(GUEST_NUMBER);
@@ -150,25 +150,25 @@ final class PairLab implements AutoCloseable {
 
     CompletionStage<List<Timing>> startSync(
             QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
-        progress.clear();
+        progressReports.clear();
         var address =
                 QemuLab.awaitResult(
                         secondary
                                 .hypervisor()
                                 .pairs()
                                 .prepareSecondary(
-                                        runRight(secondaryEpoch),
-                                        runRight(primaryEpoch),
+                                        replicaId(secondaryEpoch),
+                                        replicaId(primaryEpoch),
                                         purpose,
                                         spec(),
                                         DiskHistory.HAS_RUN));
         return primary.hypervisor()
                 .pairs()
                 .sync(
-                        runRight(primaryEpoch),
-                        runRight(secondaryEpoch),
+                        replicaId(primaryEpoch),
+                        replicaId(secondaryEpoch),
                         address,
-                        (SyncStage stage, Integer percent) -> progress.add(stage + " " + percent));
+                        (SyncStage stage, Integer percent) -> progressReports.add(stage + " " + percent));
     }
 
     /** Gives the VM a shell and a second disk, /dev/vdb. */
@@ -226,12 +226,12 @@ final class PairLab implements AutoCloseable {
      * Syncs the secondary, waits until its server confirms the sync, and returns a description of
      * the disk sync method.
      */
-    String establishPair(QemuLab from, int primaryEpoch, QemuLab to, int secondaryEpoch) {
-        var syncMethod = sync(from, primaryEpoch, to, secondaryEpoch).getFirst().step();
+    String establishPair(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
+        var syncMethod = sync(primary, primaryEpoch, secondary, secondaryEpoch).getFirst().step();
         QemuLab.awaitResult(
-                to.hypervisor()
+                secondary.hypervisor()
                         .pairs()
-                        .awaitLockstep(runRight(secondaryEpoch), runRight(primaryEpoch)));
+                        .awaitSync(replicaId(secondaryEpoch), replicaId(primaryEpoch)));
         return syncMethod;
     }
 
@@ -239,23 +239,23 @@ final class PairLab implements AutoCloseable {
         QemuLab.awaitResult(
                 server.hypervisor()
                         .replicas()
-                        .stop(runRight(epoch).vm(), runRight(epoch).epoch(), StopMode.KILL));
+                        .stop(replicaId(epoch).vm(), replicaId(epoch).epoch(), StopMode.KILL));
     }
 
     /** Returns how many lines the guest has stored on its disk. */
-    long recordCount() throws IOException {
+    long storedLineCount() throws IOException {
         return Long.parseLong(
                 a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);
     }
 
-    ProcessHandle qemu(QemuLab server, int epoch) throws IOException {
+    ProcessHandle qemuProcess(QemuLab server, int epoch) throws IOException {
         return replicaProcess(server, epoch, ReplicaFiles.Role.QEMU);
     }
 
     ProcessHandle replicaProcess(QemuLab server, int epoch, ReplicaFiles.Role role)
             throws IOException {
-        var runRight = runRight(epoch);
-        var files = ReplicaFiles.of(server.settings.runDir(), runRight.vm(), runRight.epoch());
+        var replicaId = replicaId(epoch);
+        var files = ReplicaFiles.of(server.settings.runDir(), replicaId.vm(), replicaId.epoch());
         var manifest = Manifest.read(files.manifest()).orElseThrow();
         var process =
                 (role == ReplicaFiles.Role.QEMU ? manifest.qemu() : manifest.storage())
@@ -272,24 +272,24 @@ final class PairLab implements AutoCloseable {
     /** Makes the guests' bridge unavailable until the returned handle is closed. */
     Closeable hideBridge() {
         var hiddenName = a.bridge + "x";
-        rename(a.bridge, hiddenName);
+        renameBridge(a.bridge, hiddenName);
         return () -> {
-            rename(hiddenName, a.bridge);
+            renameBridge(hiddenName, a.bridge);
             QemuLab.ip("link", "set", a.bridge, "up");
         };
     }
 
-    private static void rename(String bridge, String name) {
+    private static void renameBridge(String bridge, String name) {
         QemuLab.ip("link", "set", bridge, "down");
         QemuLab.ip("link", "set", bridge, "name", name);
     }
 
     PairQmp qmp(QemuLab server, int epoch) {
-        return new PairQmp(runRight(epoch), () -> server.hypervisor().qmp(runRight(epoch)));
+        return new PairQmp(replicaId(epoch), () -> server.hypervisor().qmp(replicaId(epoch)));
     }
 
     PairQmp storageQmp(QemuLab server, int epoch) {
-        return new PairQmp(runRight(epoch), () -> server.hypervisor().storageQmp(runRight(epoch)));
+        return new PairQmp(replicaId(epoch), () -> server.hypervisor().storageQmp(replicaId(epoch)));
     }
 
     @Override

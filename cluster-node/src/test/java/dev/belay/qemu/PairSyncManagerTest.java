@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.ProtectionLevel;
@@ -36,7 +36,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 class PairSyncManagerTest {
     private static final VmName WEB = new VmName("web");
-    private static final RunRight PRIMARY_RUN_RIGHT = runRight(7, "alpha");
+    private static final ReplicaId PRIMARY_REPLICA_ID = replicaId(7, "alpha");
 
     @TempDir
     @SuppressWarnings("NullAway.Init")
@@ -48,15 +48,15 @@ class PairSyncManagerTest {
 
     @BeforeEach
     void setUp() throws IOException {
-        var settings = NoQemuSettings.create(dir, Optional.empty());
+        var settings = SettingsWithoutQemu.create(dir, Optional.empty());
         var packetFilter = new PacketFilter("belay_test", Duration.ofMillis(250));
         var diskCopies = new DiskCopyFiles(settings);
         pairs = new PairRegistry(settings, packetFilter, diskCopies, _ -> {});
         syncManager = new PairSyncManager(settings, packetFilter, pairs, _ -> 0);
-        var files = ReplicaFiles.of(settings.runDir(), WEB, PRIMARY_RUN_RIGHT.epoch());
+        var files = ReplicaFiles.of(settings.runDir(), WEB, PRIMARY_REPLICA_ID.epoch());
         Files.createDirectories(files.dir());
         // The replica stays in the starting phase, so it is not monitored.
-        var manifest = Manifest.starting(PRIMARY_RUN_RIGHT, spec(), List.of(), List.of());
+        var manifest = Manifest.starting(PRIMARY_REPLICA_ID, spec(), List.of(), List.of());
         replica =
                 new Replica(
                         manifest,
@@ -88,7 +88,7 @@ class PairSyncManagerTest {
     @Test
     void skipsRollbackWhenReplicaHasExited() throws IOException {
         var interruptedSync = simulateSyncInProgress(8);
-        pairs.onReplicaEnded(PRIMARY_RUN_RIGHT);
+        pairs.onReplicaExited(PRIMARY_REPLICA_ID);
 
         syncManager.rollBackIfCurrent(interruptedSync);
 
@@ -98,14 +98,14 @@ class PairSyncManagerTest {
     private PairMember simulateSyncInProgress(long secondaryEpoch) throws IOException {
         new PairState(
                         PairState.Stage.RAISING,
-                        runRight(secondaryEpoch, "beta"),
+                        replicaId(secondaryEpoch, "beta"),
                         new PairAddress("10.0.0.2", 1, 2, List.of()))
                 .write(replica.files());
         return pairs.reattach(replica).orElseThrow();
     }
 
-    private static RunRight runRight(long epoch, String server) {
-        return new RunRight(WEB, new Epoch(epoch), new ServerName(server), new Incarnation(1));
+    private static ReplicaId replicaId(long epoch, String server) {
+        return new ReplicaId(WEB, new Epoch(epoch), new ServerName(server), new Incarnation(1));
     }
 
     private static VmSpec spec() {

@@ -28,7 +28,7 @@ class PreloadedLibraryTest {
     private static final int BLOCK_BYTES = 4096;
     private static final int IMAGE_BYTES = 8 << 20;
 
-    private final String library =
+    private final String seekLibrary =
             Path.of(System.getenv("BELAY_LEASH")).resolveSibling("belay-seek.so").toString();
 
     @TempDir private Path directory;
@@ -38,7 +38,7 @@ class PreloadedLibraryTest {
         var image = createSparseImage("image", () -> 1);
 
         assertThat(holeLengths("", image)).hasSize(IMAGE_BYTES / 4 / BLOCK_BYTES);
-        assertThat(holeLengths(library, image)).containsExactly(IMAGE_BYTES / 2L + BLOCK_BYTES);
+        assertThat(holeLengths(seekLibrary, image)).containsExactly(IMAGE_BYTES / 2L + BLOCK_BYTES);
     }
 
     @Test
@@ -49,7 +49,7 @@ class PreloadedLibraryTest {
             int bound = maxHoleBlocks;
             var image = createSparseImage("image" + bound, () -> random.nextInt(bound));
 
-            assertThat(qemuImg(library, "convert", image, copy).output()).isEmpty();
+            assertThat(qemuImg(seekLibrary, "convert", image, copy).output()).isEmpty();
             assertThat(Files.mismatch(image, copy)).as("holes below %d blocks", bound).isNegative();
         }
     }
@@ -62,14 +62,14 @@ class PreloadedLibraryTest {
 
         assertThat(qemuImg(fakeZfsLibrary, "convert", "-n", zeros, image).output())
                 .contains("Permission denied");
-        assertThat(qemuImg(fakeZfsLibrary + " " + library, "convert", "-n", zeros, image).output())
+        assertThat(qemuImg(fakeZfsLibrary + " " + seekLibrary, "convert", "-n", zeros, image).output())
                 .isEmpty();
         assertThat(Files.mismatch(image, zeros)).isNegative();
     }
 
     @Test
     void reportsNoHolesInRecentlyModifiedFileOnZfs() throws IOException {
-        var preloadedLibraries = buildFakeZfsLibrary() + " " + library;
+        var preloadedLibraries = buildFakeZfsLibrary() + " " + seekLibrary;
         var image = createSparseImage("image", () -> 0);
 
         Files.setLastModifiedTime(

@@ -9,7 +9,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -53,7 +53,7 @@ class QemuBuildSelectionTest {
 
     private String oldBuild = "";
     private String newBuild = "";
-    private boolean allHaveNewBuild;
+    private boolean allServersHaveNewBuild;
     private Optional<QemuHypervisor> alpha = Optional.empty();
     private Optional<QemuHypervisor> bravo = Optional.empty();
 
@@ -113,23 +113,23 @@ class QemuBuildSelectionTest {
                                                 .resolve("qemu-" + newBuild + "/bin")),
                         new PeerQemuBuilds() {
                             @Override
-                            public boolean isUsableOnAll(String build) {
-                                return allHaveNewBuild || !build.equals(newBuild);
+                            public boolean isUsableOnAllPeers(String build) {
+                                return allServersHaveNewBuild || !build.equals(newBuild);
                             }
 
                             @Override
-                            public boolean isRunningOnAny(String build) {
+                            public boolean isRunningOnAnyPeer(String build) {
                                 return false;
                             }
 
                             @Override
-                            public Optional<String> buildOf(RunRight replica) {
+                            public Optional<String> buildOf(ReplicaId replica) {
                                 return peer.hypervisor()
                                         .flatMap(host -> qemuBuildOf(host, replica));
                             }
 
                             @Override
-                            public Optional<String> machineType(RunRight replica) {
+                            public Optional<String> machineType(ReplicaId replica) {
                                 return peer.hypervisor()
                                         .flatMap(host -> machineTypeOf(host, replica));
                             }
@@ -141,11 +141,11 @@ class QemuBuildSelectionTest {
         return hypervisor;
     }
 
-    private static Optional<String> qemuBuildOf(QemuHypervisor host, RunRight replica) {
+    private static Optional<String> qemuBuildOf(QemuHypervisor host, ReplicaId replica) {
         return host.inspector().qemuBuilds().buildOf(replica.vm(), replica.epoch());
     }
 
-    private static Optional<String> machineTypeOf(QemuHypervisor host, RunRight replica) {
+    private static Optional<String> machineTypeOf(QemuHypervisor host, ReplicaId replica) {
         return host.inspector().qemuBuilds().machineType(replica.vm(), replica.epoch());
     }
 
@@ -160,38 +160,38 @@ class QemuBuildSelectionTest {
     }
 
     @Test
-    void secondaryUsesPrimaryBuildWhileNewVmsUseNewerBuild() throws IOException {
+    void secondaryUsesPrimaryBuildWhileNewVmUsesNewBuild() throws IOException {
         var primaryHost = alpha.orElseThrow();
         var secondaryHost = bravo.orElseThrow();
-        var primaryRunRight = new RunRight(new VmName("web"), new Epoch(1), ALPHA, INCARNATION);
-        var secondaryRunRight = new RunRight(new VmName("web"), new Epoch(2), BRAVO, INCARNATION);
-        awaitResult(primaryHost.replicas().start(primaryRunRight, spec("web"), DiskHistory.NONE));
-        assertThat(qemuBuildOf(primaryHost, primaryRunRight))
+        var primary = new ReplicaId(new VmName("web"), new Epoch(1), ALPHA, INCARNATION);
+        var secondary = new ReplicaId(new VmName("web"), new Epoch(2), BRAVO, INCARNATION);
+        awaitResult(primaryHost.replicas().start(primary, spec("web"), DiskHistory.NONE));
+        assertThat(qemuBuildOf(primaryHost, primary))
                 .as("the newest build that all servers have")
                 .contains(oldBuild);
 
-        allHaveNewBuild = true;
-        var newVmRunRight = new RunRight(new VmName("late"), new Epoch(1), ALPHA, INCARNATION);
-        awaitResult(primaryHost.replicas().start(newVmRunRight, spec("late"), DiskHistory.NONE));
-        assertThat(qemuBuildOf(primaryHost, newVmRunRight)).contains(newBuild);
+        allServersHaveNewBuild = true;
+        var newVmReplicaId = new ReplicaId(new VmName("late"), new Epoch(1), ALPHA, INCARNATION);
+        awaitResult(primaryHost.replicas().start(newVmReplicaId, spec("late"), DiskHistory.NONE));
+        assertThat(qemuBuildOf(primaryHost, newVmReplicaId)).contains(newBuild);
         var address =
                 awaitResult(
                         secondaryHost
                                 .pairs()
                                 .prepareSecondary(
-                                        secondaryRunRight,
-                                        primaryRunRight,
+                                        secondary,
+                                        primary,
                                         PairPurpose.LOCKSTEP,
                                         spec("web"),
                                         DiskHistory.HAS_RUN));
-        assertThat(qemuBuildOf(secondaryHost, secondaryRunRight)).contains(oldBuild);
+        assertThat(qemuBuildOf(secondaryHost, secondary)).contains(oldBuild);
         awaitResult(
                 primaryHost
                         .pairs()
-                        .sync(primaryRunRight, secondaryRunRight, address, (_, _) -> {}));
-        awaitResult(secondaryHost.pairs().awaitLockstep(secondaryRunRight, primaryRunRight));
+                        .sync(primary, secondary, address, (_, _) -> {}));
+        awaitResult(secondaryHost.pairs().awaitSync(secondary, primary));
         assertThat(primaryHost.replicas().runningReplicas())
-                .filteredOn(status -> status.runRight().equals(primaryRunRight))
+                .filteredOn(status -> status.replicaId().equals(primary))
                 .allSatisfy(status ->
                         assertThat(status.pairRole()).isInstanceOf(PairRole.Primary.class))
                 .hasSize(1);
@@ -201,46 +201,46 @@ class QemuBuildSelectionTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void migrationUpgradesBuildAndKeepsMachineType(boolean viaMirror) {
+    void migrationUpgradesBuildAndKeepsMachineType(boolean runsOnMirrorDisks) {
         var source = alpha.orElseThrow();
         var target = bravo.orElseThrow();
         var spec = spec("web").withLevel(ProtectionLevel.COMPONENT);
-        var primaryRunRight = new RunRight(spec.name(), new Epoch(1), ALPHA, INCARNATION);
-        var secondaryRunRight = new RunRight(spec.name(), new Epoch(2), BRAVO, INCARNATION);
-        awaitResult(source.replicas().start(primaryRunRight, spec, DiskHistory.NONE));
-        assertThat(qemuBuildOf(source, primaryRunRight)).contains(oldBuild);
-        if (viaMirror) {
-            sync(primaryRunRight, secondaryRunRight, PairPurpose.MIRROR, spec);
-            awaitResult(source.pairs().borrowDisks(primaryRunRight, secondaryRunRight));
+        var primary = new ReplicaId(spec.name(), new Epoch(1), ALPHA, INCARNATION);
+        var secondary = new ReplicaId(spec.name(), new Epoch(2), BRAVO, INCARNATION);
+        awaitResult(source.replicas().start(primary, spec, DiskHistory.NONE));
+        assertThat(qemuBuildOf(source, primary)).contains(oldBuild);
+        if (runsOnMirrorDisks) {
+            sync(primary, secondary, PairPurpose.MIRROR, spec);
+            awaitResult(source.pairs().borrowDisks(primary, secondary));
         }
 
-        allHaveNewBuild = true;
-        sync(primaryRunRight, secondaryRunRight, PairPurpose.MIGRATION, spec);
-        awaitResult(target.pairs().goSolo(secondaryRunRight, primaryRunRight));
+        allServersHaveNewBuild = true;
+        sync(primary, secondary, PairPurpose.MIGRATION, spec);
+        awaitResult(target.pairs().goSolo(secondary, primary));
 
-        assertThat(qemuBuildOf(target, secondaryRunRight)).contains(newBuild);
-        assertThat(machineTypeOf(target, secondaryRunRight)).contains(OLD_MACHINE_TYPE);
+        assertThat(qemuBuildOf(target, secondary)).contains(newBuild);
+        assertThat(machineTypeOf(target, secondary)).contains(OLD_MACHINE_TYPE);
     }
 
     private void sync(
-            RunRight primaryRunRight,
-            RunRight secondaryRunRight,
+            ReplicaId primary,
+            ReplicaId secondary,
             PairPurpose purpose,
             VmSpec spec) {
         var target = bravo.orElseThrow().pairs();
         var address =
                 awaitResult(
                         target.prepareSecondary(
-                                secondaryRunRight,
-                                primaryRunRight,
+                                secondary,
+                                primary,
                                 purpose,
                                 spec,
                                 DiskHistory.HAS_RUN));
         awaitResult(
                 alpha.orElseThrow()
                         .pairs()
-                        .sync(primaryRunRight, secondaryRunRight, address, (_, _) -> {}));
-        awaitResult(target.awaitLockstep(secondaryRunRight, primaryRunRight));
+                        .sync(primary, secondary, address, (_, _) -> {}));
+        awaitResult(target.awaitSync(secondary, primary));
     }
 
     private static VmSpec spec(String name) {

@@ -14,7 +14,7 @@ class QemuInstallationTest {
 
     @Test
     void reportsDisksDirectoryThatCannotBeCreated() throws IOException {
-        var settings = NoQemuSettings.create(dir, Optional.empty());
+        var settings = SettingsWithoutQemu.create(dir, Optional.empty());
         var problem = "The directory " + settings.disksDir() + " is not writable by this node.";
         assertThat(new QemuInstallation(settings).missingPrerequisites())
                 .extracting(QemuInstallation.MissingPrerequisite::problem)

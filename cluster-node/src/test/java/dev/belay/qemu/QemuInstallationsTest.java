@@ -8,7 +8,7 @@ import dev.belay.decision.QemuVersions;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -27,8 +27,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests how a server chooses among its installed QEMU builds. Shell scripts serve as fake builds.
  */
 class QemuInstallationsTest {
-    private static final RunRight REMOTE_PRIMARY =
-            new RunRight(
+    private static final ReplicaId REMOTE_PRIMARY =
+            new ReplicaId(
                     new VmName("web"), new Epoch(1), new ServerName("bravo"), new Incarnation(1));
 
     @TempDir
@@ -36,10 +36,10 @@ class QemuInstallationsTest {
     private Path dir;
 
     private Set<String> buildsOnAllServers = Set.of("11.1.3-a", "11.1.4-b", "11.2.0-c");
-    private Optional<String> remoteBuild = Optional.empty();
+    private Optional<String> primaryBuild = Optional.empty();
     private int clusterVersion = 4;
 
-    private void install(String build, int modifiedSeconds) throws IOException {
+    private void install(String build, int installedAtSeconds) throws IOException {
         var directory = dir.resolve("qemu-" + build);
         Files.createDirectories(directory.resolve("bin"));
         var script = directory.resolve("bin/qemu");
@@ -49,33 +49,33 @@ class QemuInstallationsTest {
         assertThat(script.toFile().setExecutable(true)).isTrue();
         Files.writeString(directory.resolve("build"), build);
         Files.setLastModifiedTime(
-                directory.resolve("build"), FileTime.fromMillis(modifiedSeconds * 1000L));
+                directory.resolve("build"), FileTime.fromMillis(installedAtSeconds * 1000L));
     }
 
-    private QemuInstallations installations(String configuredBuild) {
+    private QemuInstallations installationsConfiguredWith(String configuredBuild) {
         return new QemuInstallations(
                 new QemuInstallation(
-                        NoQemuSettings.create(dir, Optional.empty())
+                        SettingsWithoutQemu.create(dir, Optional.empty())
                                 .withProgramsIn(
                                         dir.resolve("qemu-" + configuredBuild).resolve("bin"))),
                 new PeerQemuBuilds() {
                     @Override
-                    public boolean isUsableOnAll(String build) {
+                    public boolean isUsableOnAllPeers(String build) {
                         return buildsOnAllServers.contains(build);
                     }
 
                     @Override
-                    public boolean isRunningOnAny(String build) {
-                        return remoteBuild.equals(Optional.of(build));
+                    public boolean isRunningOnAnyPeer(String build) {
+                        return primaryBuild.equals(Optional.of(build));
                     }
 
                     @Override
-                    public Optional<String> buildOf(RunRight replica) {
-                        return remoteBuild;
+                    public Optional<String> buildOf(ReplicaId replica) {
+                        return primaryBuild;
                     }
 
                     @Override
-                    public Optional<String> machineType(RunRight replica) {
+                    public Optional<String> machineType(ReplicaId replica) {
                         return Optional.of("pc-i440fx-11.1");
                     }
                 },
@@ -88,15 +88,15 @@ class QemuInstallationsTest {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
         install("11.1.4-b", 2);
-        assertThat(installations("11.2.0-c").usableBuilds())
+        assertThat(installationsConfiguredWith("11.2.0-c").usableBuilds())
                 .containsExactly("11.2.0-c", "11.1.4-b", "11.1.3-a");
-        assertThat(installations("11.2.0-c").forNewVm().version()).isEqualTo("11.2.0");
+        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version()).isEqualTo("11.2.0");
 
         buildsOnAllServers = Set.of("11.1.3-a", "11.1.4-b");
-        assertThat(installations("11.2.0-c").forNewVm().version()).isEqualTo("11.1.4");
+        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version()).isEqualTo("11.1.4");
 
         buildsOnAllServers = Set.of();
-        assertThat(installations("11.2.0-c").forNewVm().version())
+        assertThat(installationsConfiguredWith("11.2.0-c").forNewVm().version())
                 .as("falls back to the configured build")
                 .isEqualTo("11.2.0");
     }
@@ -106,7 +106,7 @@ class QemuInstallationsTest {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
 
-        assertThat(installations("11.1.3-a").usableBuilds()).containsExactly("11.1.3-a");
+        assertThat(installationsConfiguredWith("11.1.3-a").usableBuilds()).containsExactly("11.1.3-a");
     }
 
     @Test
@@ -117,17 +117,17 @@ class QemuInstallationsTest {
                 .as("the primary's build is unknown")
                 .isEqualTo("11.2.0");
 
-        remoteBuild = Optional.of("11.1.3-a");
+        primaryBuild = Optional.of("11.1.3-a");
         assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version()).isEqualTo("11.1.3");
-        assertThat(installations("11.2.0-c").isNeeded("11.1.3-a")).isTrue();
+        assertThat(installationsConfiguredWith("11.2.0-c").isNeeded("11.1.3-a")).isTrue();
 
-        remoteBuild = Optional.of("11.2.0-other");
+        primaryBuild = Optional.of("11.2.0-other");
         assertThat(chooseInstallationFor(PairPurpose.LOCKSTEP).version())
                 .as("another build of the same version")
                 .isEqualTo("11.2.0");
 
         for (var unknownBuild : List.of("11.1.2-gone", "../../etc", "11.1.3-a/bin")) {
-            remoteBuild = Optional.of(unknownBuild);
+            primaryBuild = Optional.of(unknownBuild);
             assertThatThrownBy(() -> chooseInstallationFor(PairPurpose.LOCKSTEP))
                     .isInstanceOf(HypervisorException.class)
                     .hasMessageContaining("no longer installed")
@@ -139,9 +139,9 @@ class QemuInstallationsTest {
     void migrationUpgradesQemuOnlyAfterClusterUpgrade() throws IOException {
         install("11.1.3-a", 1);
         install("11.2.0-c", 3);
-        remoteBuild = Optional.of("11.1.2-gone");
+        primaryBuild = Optional.of("11.1.2-gone");
         assertThat(chooseInstallationFor(PairPurpose.MIGRATION).version()).isEqualTo("11.2.0");
-        remoteBuild = Optional.of("11.1.3-a");
+        primaryBuild = Optional.of("11.1.3-a");
         assertThat(chooseInstallationFor(PairPurpose.MIGRATION).version()).isEqualTo("11.2.0");
 
         clusterVersion = 3;
@@ -153,11 +153,11 @@ class QemuInstallationsTest {
         install("11.2.0-old", 1);
         install("11.2.0-c", 3);
         buildsOnAllServers = Set.of("11.2.0-old");
-        remoteBuild = Optional.of("11.2.0-c");
+        primaryBuild = Optional.of("11.2.0-c");
         assertThat(chooseInstallationFor(PairPurpose.MIGRATION).settings().qemuBinary().toString())
                 .contains("11.2.0-c");
 
-        remoteBuild = Optional.of("11.10.0-d");
+        primaryBuild = Optional.of("11.10.0-d");
         assertThatThrownBy(() -> chooseInstallationFor(PairPurpose.MIGRATION))
                 .hasMessageContaining("11.10.0-d");
     }
@@ -170,14 +170,14 @@ class QemuInstallationsTest {
     }
 
     private QemuInstallation chooseInstallationFor(PairPurpose purpose) {
-        return installations("11.2.0-c")
+        return installationsConfiguredWith("11.2.0-c")
                 .forPeerOf(REMOTE_PRIMARY, purpose, VmSpec.of(REMOTE_PRIMARY.vm(), 16));
     }
 
     @Test
     void ignoresBundledBuildsWhenExternalQemuIsConfigured() throws IOException {
         install("11.1.3-a", 1);
-        var configured = new QemuInstallation(NoQemuSettings.create(dir, Optional.empty()));
+        var configured = new QemuInstallation(SettingsWithoutQemu.create(dir, Optional.empty()));
         var installations =
                 new QemuInstallations(
                         configured,

@@ -2,7 +2,7 @@ package dev.belay.qemu;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskSpec;
@@ -48,7 +48,7 @@ public final class QemuLab implements AutoCloseable {
     static final Incarnation INCARNATION = new Incarnation(1);
 
     /** Longer than in production: the machine that runs tests may stall for seconds. */
-    static final Duration LEASE = Duration.ofSeconds(10);
+    static final Duration DEFAULT_LEASE_DURATION = Duration.ofSeconds(10);
 
     private static final Duration RENEWAL_INTERVAL = Duration.ofMillis(500);
 
@@ -63,7 +63,7 @@ public final class QemuLab implements AutoCloseable {
     final BlockingQueue<ReplicaEvent> events = new LinkedBlockingQueue<>();
     private final int networkNumber;
     private final String subnet;
-    private final Duration lease;
+    private final Duration leaseDuration;
     private final ScheduledExecutorService renewals =
             Executors.newSingleThreadScheduledExecutor(Thread.ofPlatform().daemon().factory());
     private volatile QemuHypervisor hypervisor;
@@ -79,19 +79,19 @@ public final class QemuLab implements AutoCloseable {
     }
 
     QemuLab(int serverNumber, PairSettings pairSettings) throws IOException {
-        this(serverNumber, pairSettings, LEASE);
+        this(serverNumber, pairSettings, DEFAULT_LEASE_DURATION);
     }
 
     /**
      * Creates a server with a custom lease duration, for tests that wait for the lease to expire.
      */
-    QemuLab(Duration lease) throws IOException {
-        this(0, PairSettings.DEFAULT, lease);
+    QemuLab(Duration leaseDuration) throws IOException {
+        this(0, PairSettings.DEFAULT, leaseDuration);
     }
 
-    private QemuLab(int serverNumber, PairSettings pairSettings, Duration lease)
+    private QemuLab(int serverNumber, PairSettings pairSettings, Duration leaseDuration)
             throws IOException {
-        this.lease = lease;
+        this.leaseDuration = leaseDuration;
         dir = Files.createTempDirectory("qlab");
         networkNumber = allocateNetwork();
         bridge = "qt" + ProcessHandle.current().pid() + "n" + networkNumber;
@@ -106,7 +106,7 @@ public final class QemuLab implements AutoCloseable {
         ip("link", "set", bridge, "up");
         hypervisor = createHypervisor();
         renewals.scheduleAtFixedRate(
-                this::renew, 0, RENEWAL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+                this::renewLease, 0, RENEWAL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Reserves a network number, which makes this fixture's bridge name and addresses unique. */
@@ -134,12 +134,12 @@ public final class QemuLab implements AutoCloseable {
 
     private static QemuSettings settings(
             Path dir, String server, String qemuEnvVar, PairSettings pairSettings) {
-        return TestSettings.in(dir)
+        return TestSettings.builderIn(dir)
                 .qemuBinary(pathFromEnv(qemuEnvVar))
                 .accel(System.getenv().getOrDefault("BELAY_ACCEL", "tcg"))
                 .storageDaemon(pathFromEnv("BELAY_QSD"))
                 .qemuImg(pathFromEnv("BELAY_QEMU_IMG"))
-                .watchdog(strictWatchdog(dir, pathFromEnv("BELAY_LEASH")))
+                .watchdog(writeWatchdogWrapper(dir, pathFromEnv("BELAY_LEASH")))
                 .serverName(server)
                 .pairs(pairSettings)
                 .build();
@@ -150,11 +150,11 @@ public final class QemuLab implements AutoCloseable {
      * that makes QEMU reject deprecated QMP commands. A wrapper around QEMU itself would not work,
      * because it would run in the sandbox and be unable to execute the real binary.
      */
-    private static Path strictWatchdog(Path dir, Path watchdog) {
+    private static Path writeWatchdogWrapper(Path dir, Path watchdog) {
         Tool.run(
-                LEASE,
+                DEFAULT_LEASE_DURATION,
                 List.of("cp", watchdog.resolveSibling("belay-seek.so").toString(), dir.toString()));
-        return TestProgram.write(
+        return TestProgram.writeScript(
                 dir.resolve("strict-leash"),
                 """
                 #!/bin/sh
@@ -178,14 +178,14 @@ public final class QemuLab implements AutoCloseable {
     private QemuHypervisor createHypervisor() {
         var instance = new QemuHypervisor(settings);
         instance.replicas().setListener(events::add);
-        instance.replicas().extendDeadline(INCARNATION, BootClock.nanos() + lease.toNanos());
+        instance.replicas().extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
         return instance;
     }
 
     /**
      * Simulates a node restart by replacing the hypervisor object. Only the state on disk is kept.
      */
-    QemuHypervisor reopen() {
+    QemuHypervisor simulateNodeRestart() {
         hypervisor.close();
         hypervisor = createHypervisor();
         return hypervisor;
@@ -195,22 +195,22 @@ public final class QemuLab implements AutoCloseable {
         return hypervisor;
     }
 
-    private void renew() {
+    private void renewLease() {
         if (renewing) {
-            hypervisor.replicas().extendDeadline(INCARNATION, BootClock.nanos() + lease.toNanos());
+            hypervisor.replicas().extendDeadline(INCARNATION, BootClock.nanos() + leaseDuration.toNanos());
         }
     }
 
-    void stopRenewing() {
+    void stopRenewingLease() {
         renewing = false;
     }
 
-    void resumeRenewing() {
+    void resumeRenewingLease() {
         renewing = true;
     }
 
-    RunRight runRight(String vm, int epoch) {
-        return new RunRight(new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
+    ReplicaId replicaId(String vm, int epoch) {
+        return new ReplicaId(new VmName(vm), new Epoch(epoch), new ServerName("alpha"), INCARNATION);
     }
 
     /** Returns the test client's address on the bridge. */

@@ -38,11 +38,11 @@ class QemuProberTest {
     private Path dir;
 
     private void installFakeQemu(String script) {
-        TestProgram.write(dir.resolve("qemu"), "#!/bin/sh\n" + script + "\n");
+        TestProgram.writeScript(dir.resolve("qemu"), "#!/bin/sh\n" + script + "\n");
     }
 
-    private QemuProber prober() {
-        var settings = NoQemuSettings.create(dir, Optional.empty());
+    private QemuProber createProber() {
+        var settings = SettingsWithoutQemu.create(dir, Optional.empty());
         return new QemuProber(
                 new QemuInstallations(
                         new QemuInstallation(settings),
@@ -53,9 +53,9 @@ class QemuProberTest {
     }
 
     @Test
-    void reportsUnavailableWhenQemuBreaksOrDisappears() throws IOException {
+    void reportsLockstepProblemWhenQemuBreaksOrDisappears() throws IOException {
         installFakeQemu(WORKING_SCRIPT);
-        var prober = prober();
+        var prober = createProber();
         await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
         assertThat(prober.currentInfo())
                 .contains(
@@ -76,7 +76,7 @@ class QemuProberTest {
     @Test
     void reportsNothingUntilFirstSuccessfulProbe() {
         installFakeQemu("echo probe >>" + dir.resolve("probes") + "; exit 1");
-        var prober = prober();
+        var prober = createProber();
         await().atMost(Duration.ofSeconds(60))
                 .during(Duration.ofMillis(300))
                 .until(() -> prober.currentInfo().isEmpty() && Files.exists(dir.resolve("probes")));
@@ -106,7 +106,7 @@ class QemuProberTest {
     @Test
     void reportsCpuDetailsOnceClusterVersionSupportsThem() {
         installFakeQemu(WORKING_SCRIPT);
-        var prober = prober();
+        var prober = createProber();
         await().atMost(Duration.ofSeconds(60)).until(() -> prober.currentInfo().isPresent());
         assertThat(prober.currentInfo().map(QemuInfo::cpu)).contains("default");
 

@@ -63,22 +63,22 @@ class RealConfinementTest {
                 .contains("NoNewPrivs:\t1", "Seccomp:\t2");
     }
 
-    private ReplicaFiles start(String vm, int guestNumber, DiskSpec... disks) {
-        var runRight = lab.a.runRight(vm, 1);
+    private ReplicaFiles startVm(String vm, int guestNumber, DiskSpec... disks) {
+        var replicaId = lab.a.replicaId(vm, 1);
         awaitResult(
                 lab.a
                         .hypervisor()
                         .replicas()
                         .start(
-                                runRight,
+                                replicaId,
                                 lab.a
                                         .spec(vm, guestNumber, List.of(disks))
                                         .withBoot(Optional.empty()),
                                 DiskHistory.NONE));
-        return ReplicaFiles.of(lab.a.settings.runDir(), runRight.vm(), runRight.epoch());
+        return ReplicaFiles.of(lab.a.settings.runDir(), replicaId.vm(), replicaId.epoch());
     }
 
-    private static void open(PairQmp qmp, Path file, boolean readOnly) {
+    private static void openFileViaQmp(PairQmp qmp, Path file, boolean readOnly) {
         qmp.run(
                 "blockdev-add",
                 QmpClient.arguments()
@@ -123,10 +123,10 @@ class RealConfinementTest {
         // Relax the file permissions, so that only confinement can deny access.
         Files.setPosixFilePermissions(lab.a.dir, PosixFilePermissions.fromString("rwxr-xr-x"));
         var secretFile = Files.writeString(lab.a.dir.resolve("key"), "secret");
-        var ownFiles = start(PairLab.VM, 1, PairLab.disk("root"));
-        var otherFiles = start("other", 2, PairLab.disk("root"));
+        var ownFiles = startVm(PairLab.VM, 1, PairLab.disk("root"));
+        var otherFiles = startVm("other", 2, PairLab.disk("root"));
 
-        assertConfined(lab.qemu(lab.a, 1));
+        assertConfined(lab.qemuProcess(lab.a, 1));
         assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
         for (var qmp : List.of(lab.qmp(lab.a, 1), lab.storageQmp(lab.a, 1))) {
             for (var file :
@@ -135,9 +135,9 @@ class RealConfinementTest {
                             rootDiskFile("other"),
                             otherFiles.serialLog(),
                             ownFiles.manifest(),
-                            ownFiles.grants(Role.QEMU).file(),
+                            ownFiles.accessGrants(Role.QEMU).file(),
                             Path.of("/dev/net/tun"))) {
-                assertThatThrownBy(() -> open(qmp, file, true), "%s", file)
+                assertThatThrownBy(() -> openFileViaQmp(qmp, file, true), "%s", file)
                         .hasMessageContaining(DENIED);
             }
             assertThatThrownBy(() -> connectToNbdExport(qmp, otherFiles))
@@ -153,64 +153,64 @@ class RealConfinementTest {
                         .hasMessageContaining(DENIED);
             }
         }
-        open(lab.storageQmp(lab.a, 1), rootDiskFile(PairLab.VM), false);
+        openFileViaQmp(lab.storageQmp(lab.a, 1), rootDiskFile(PairLab.VM), false);
         connectToNbdExport(lab.qmp(lab.a, 1), ownFiles);
     }
 
     @Test
     void rootOnlyImagesAreUsableAndKeepTheirPermissions() throws IOException {
-        var base = lab.a.dir.resolve("base.qcow2");
-        var top = lab.a.dir.resolve("tôp.qcow2");
+        var baseImage = lab.a.dir.resolve("base.qcow2");
+        var topImage = lab.a.dir.resolve("tôp.qcow2");
         var data = lab.a.dir.resolve("data.raw");
         qemuImg("create -f raw %s 8M".formatted(lab.a.dir.resolve("bottom.raw")));
-        qemuImg("create -f qcow2 -b bottom.raw -F raw " + base);
-        qemuImg("create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s".formatted(data, top));
+        qemuImg("create -f qcow2 -b bottom.raw -F raw " + baseImage);
+        qemuImg("create -f qcow2 -b ./base.qcow2 -F qcow2 -o data_file=%s %s".formatted(data, topImage));
         var ownerOnly = PosixFilePermissions.fromString("rw-------");
-        for (var file : List.of(base, top, data)) {
+        for (var file : List.of(baseImage, topImage, data)) {
             Files.setPosixFilePermissions(file, ownerOnly);
         }
 
-        start(
+        startVm(
                 PairLab.VM,
                 1,
-                localDisk(top),
+                localDisk(topImage),
                 new DiskSpec(
-                        "scratch", DiskKind.EPHEMERAL, Optional.of(base.toString()), "qcow2", 0));
+                        "scratch", DiskKind.EPHEMERAL, Optional.of(baseImage.toString()), "qcow2", 0));
 
         assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
-        assertThatThrownBy(() -> open(lab.storageQmp(lab.a, 1), base, false))
+        assertThatThrownBy(() -> openFileViaQmp(lab.storageQmp(lab.a, 1), baseImage, false))
                 .hasMessageContaining(DENIED);
-        assertThat(Files.getPosixFilePermissions(top)).isEqualTo(ownerOnly);
-        assertThat(Files.getOwner(top).getName()).isEqualTo("root");
+        assertThat(Files.getPosixFilePermissions(topImage)).isEqualTo(ownerOnly);
+        assertThat(Files.getOwner(topImage).getName()).isEqualTo("root");
     }
 
     @Test
     void allowsBackingImageOnNbdServer() throws IOException {
         var nbdServerManifest =
-                Manifest.read(start("other", 2, PairLab.disk("root")).manifest()).orElseThrow();
-        var top = lab.a.dir.resolve("top.qcow2");
+                Manifest.read(startVm("other", 2, PairLab.disk("root")).manifest()).orElseThrow();
+        var topImage = lab.a.dir.resolve("top.qcow2");
         qemuImg(
                 "create -f qcow2 -b nbd://127.0.0.1:%d/other-root.e1 -F raw %s"
-                        .formatted(nbdServerManifest.nbdPort(), top));
+                        .formatted(nbdServerManifest.nbdPort(), topImage));
 
-        start(PairLab.VM, 1, localDisk(top));
+        startVm(PairLab.VM, 1, localDisk(topImage));
 
         assertConfined(lab.replicaProcess(lab.a, 1, Role.STORAGE));
     }
 
     @Test
     void rejectsImageWhoseHeaderRefersToForeignFiles() {
-        start("other", 2, PairLab.disk("root"));
-        var top = lab.a.dir.resolve("top.qcow2");
-        qemuImg("create -f qcow2 -u -b %s -F raw %s 32M".formatted(rootDiskFile("other"), top));
+        startVm("other", 2, PairLab.disk("root"));
+        var topImage = lab.a.dir.resolve("top.qcow2");
+        qemuImg("create -f qcow2 -u -b %s -F raw %s 32M".formatted(rootDiskFile("other"), topImage));
 
-        assertThatThrownBy(() -> start(PairLab.VM, 1, localDisk(top)))
+        assertThatThrownBy(() -> startVm(PairLab.VM, 1, localDisk(topImage)))
                 .hasMessageContaining("another VM");
 
         qemuImg(
                 "create -f qcow2 -o data_file=%s %s 8M"
-                        .formatted(lab.b.dir.resolve("elsewhere"), top));
-        assertThatThrownBy(() -> start("third", 3, localDisk(top)))
+                        .formatted(lab.b.dir.resolve("elsewhere"), topImage));
+        assertThatThrownBy(() -> startVm("third", 3, localDisk(topImage)))
                 .hasMessageContaining("outside its own directory");
     }
 
@@ -222,7 +222,7 @@ class RealConfinementTest {
         var epoch = new Epoch(2);
         disks.prepareSecondary(lab.spec(), epoch, DiskHistory.HAS_RUN);
         diskCopies.markSynced(vm, epoch);
-        diskCopies.markOverlaid(vm, epoch, List.of("root"));
+        diskCopies.markOverlaysUnmerged(vm, epoch, List.of("root"));
         var secretFile = Files.writeString(lab.a.dir.resolve("key"), "secret");
         qemuImg(
                 "rebase -u -b %s -F raw %s"
@@ -246,7 +246,7 @@ class RealConfinementTest {
         lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
         lab.start(lab.a, 1);
         lab.sync(lab.a, 1, lab.b, 2);
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
 
         var mirrorFiles = ReplicaFiles.of(lab.b.settings.runDir(), lab.spec().name(), new Epoch(2));
         assertThatThrownBy(() -> connectToNbdExport(lab.qmp(lab.a, 1), mirrorFiles))

@@ -12,7 +12,7 @@ import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.SparseFile;
 import dev.belay.os.Tool;
 import dev.belay.qemu.runtime.ReplicaFiles;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ReplicaEvent;
 import java.io.IOException;
@@ -85,7 +85,7 @@ class RealDataPathTest {
     @ValueSource(booleans = {false, true})
     void sharedDiskIsLockedAndTrimFreesItsSpace(boolean fastPath) throws Exception {
         var file = startWithSharedDisk(disk -> disk.withFastPath(fastPath));
-        assertThat(lab.storageQmp(lab.a, 1).nodes().containsKey("file1")).isEqualTo(!fastPath);
+        assertThat(lab.storageQmp(lab.a, 1).blockNodes().containsKey("file1")).isEqualTo(!fastPath);
         assertThat(usedMib(file)).isEqualTo(8);
 
         lab.runInGuest("blkdiscard /dev/vdb");
@@ -96,7 +96,7 @@ class RealDataPathTest {
                                 lab.b
                                         .hypervisor()
                                         .replicas()
-                                        .start(lab.runRight(2), lab.spec(), DiskHistory.NONE)))
+                                        .start(lab.replicaId(2), lab.spec(), DiskHistory.NONE)))
                 .hasMessageContaining("in use by another server");
     }
 
@@ -149,7 +149,7 @@ class RealDataPathTest {
     }
 
     private CompletionStage<Void> switchToMirrorDisks() {
-        return lab.a.hypervisor().pairs().borrowDisks(lab.runRight(1), lab.runRight(2));
+        return lab.a.hypervisor().pairs().borrowDisks(lab.replicaId(1), lab.replicaId(2));
     }
 
     @Test
@@ -157,11 +157,11 @@ class RealDataPathTest {
         try (var drive = SimulatedDrive.mountFor(lab.a)) {
             startPaired(PairLab.disk("data").withFastPath(true), PairPurpose.MIRROR);
             try (var client = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-                client.awaitReplies(10);
+                client.awaitMoreReplies(10);
                 drive.cutPower();
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskFailed.class);
                 awaitResult(switchToMirrorDisks());
-                client.awaitReplies(10);
+                client.awaitMoreReplies(10);
                 client.assertNoFailure();
             }
         }
@@ -171,14 +171,14 @@ class RealDataPathTest {
     void hungFastPathDiskCausesRestartWithoutDataLoss() throws Exception {
         try (var drive = SimulatedDrive.mountFor(lab.a)) {
             startPaired(PairLab.disk("data").withFastPath(true), PairPurpose.MIRROR);
-            var qemu = lab.qemu(lab.a, 1);
+            var qemu = lab.qemuProcess(lab.a, 1);
             long acknowledgedWrites;
             try (var client = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-                client.awaitReplies(10);
+                client.awaitMoreReplies(10);
                 drive.hang();
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskUnresponsive.class);
                 // Restart the node during the hang. FastPathTest covers the case without a restart.
-                awaitResult(lab.a.reopen().replicas().reattach());
+                awaitResult(lab.a.simulateNodeRestart().replicas().reattach());
                 assertThatThrownBy(() -> awaitResult(switchToMirrorDisks()))
                         .isInstanceOf(HypervisorException.class);
                 assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.Exited.class).toString())
@@ -187,22 +187,22 @@ class RealDataPathTest {
             }
             lab.kill(lab.a, 1);
             lab.start(lab.b, 3);
-            assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+            assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
 
             assertThatThrownBy(() -> lab.establishPair(lab.b, 3, lab.a, 4))
                     .hasMessageContaining("still waiting");
-            drive.recover();
+            drive.endHang();
             await().atMost(TIMEOUT).until(() -> !qemu.isAlive());
             assertThat(lab.establishPair(lab.b, 3, lab.a, 5)).startsWith("compared");
         }
     }
 
-    private GuestChannel verify(int peerEpoch, boolean repair) {
-        awaitResult(lab.b.hypervisor().inspector().verify(lab.runRight(peerEpoch), repair)).close();
-        return awaitResult(lab.a.hypervisor().inspector().verify(lab.runRight(1), repair));
+    private DataChannel verifyCopies(int peerEpoch, boolean repair) {
+        awaitResult(lab.b.hypervisor().inspector().verifyDiskCopies(lab.replicaId(peerEpoch), repair)).close();
+        return awaitResult(lab.a.hypervisor().inspector().verifyDiskCopies(lab.replicaId(1), repair));
     }
 
-    private static String lastLine(GuestChannel channel) throws IOException {
+    private static String lastLine(DataChannel channel) throws IOException {
         var last = "";
         for (var line = channel.read(); line.length > 0; line = channel.read()) {
             last = new String(line, StandardCharsets.UTF_8);
@@ -212,26 +212,26 @@ class RealDataPathTest {
 
     @ParameterizedTest
     @CsvSource({"MIRROR,false", "MIRROR,true", "LOCKSTEP,false"})
-    void verificationIgnoresWritesInFlightAndRepairsDamage(PairPurpose purpose, boolean fastPath)
+    void verificationRepairsDamageAndIgnoresInFlightWrites(PairPurpose purpose, boolean fastPath)
             throws Exception {
         startPaired(PairLab.disk("data").withFastPath(fastPath), purpose);
         lab.startWriters(256);
         lab.awaitWrites(lab.a, 1, 200);
         for (int run = 0; run < 3; run++) {
-            assertThat(lastLine(verify(2, true)))
+            assertThat(lastLine(verifyCopies(2, true)))
                     .contains("{\"root\":0,\"data\":0}", "\"repaired\":false");
         }
         try (var copy = new RandomAccessFile(PairLab.diskFile(lab.b, "data.raw").toFile(), "rws")) {
             copy.seek(20 * MIB + 7);
             copy.write(1);
-            assertThat(lastLine(verify(2, false))).contains("\"data\":512", "\"repaired\":false");
+            assertThat(lastLine(verifyCopies(2, false))).contains("\"data\":512", "\"repaired\":false");
             assertThat(lab.a.events).noneMatch(ReplicaEvent.PeerLost.class::isInstance);
             assertThat(reportedProblems()).contains("The disk copies of web differ");
 
-            var repairOutput = verify(2, true);
+            var repairOutput = verifyCopies(2, true);
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             lab.kill(lab.b, 2);
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
             assertThat(lab.establishPair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
 
             assertThat(lastLine(repairOutput)).contains("\"data\":512", "\"repaired\":true");
@@ -239,21 +239,21 @@ class RealDataPathTest {
             assertThat(copy.read()).isZero();
         }
         assertThat(reportedProblems()).doesNotContain("differ");
-        assertThat(lastLine(verify(3, true))).contains("\"data\":0");
+        assertThat(lastLine(verifyCopies(3, true))).contains("\"data\":0");
     }
 
     private String reportedProblems() {
-        return lab.a.hypervisor().inspector().concerns(lab.runRight(1).server()).toString();
+        return lab.a.hypervisor().inspector().concerns(lab.replicaId(1).server()).toString();
     }
 
     @Test
-    void resyncFixesDifferencesThatVerificationOnlyReported() throws Exception {
+    void resyncFixesDifferencesThatVerificationLeftUnrepaired() throws Exception {
         startPaired(PairLab.disk("data"), PairPurpose.MIRROR);
         var mirrorFile = PairLab.diskFile(lab.b, "data.raw");
         Files.write(mirrorFile, new byte[] {1}, StandardOpenOption.SYNC);
-        assertThat(lastLine(verify(2, false))).contains("\"data\":512");
+        assertThat(lastLine(verifyCopies(2, false))).contains("\"data\":512");
 
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
 
         assertThat(lab.establishPair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
         assertThat(Files.mismatch(mirrorFile, PairLab.diskFile(lab.a, "data.raw"))).isNegative();

@@ -48,13 +48,13 @@ class RealDevicesTest {
     private static final int CD_SECTOR_BYTES = 2048;
 
     @Test
-    void pciAddressesSurviveDeviceRemovalMigrationAndFailover() throws Exception {
+    void keepsPciAddressesInMigrationAndFailoverAfterDevicesAreRemoved() throws Exception {
         try (var lab = new PairLab()) {
             var desiredSpec =
                     lab.spec()
                             .withBoot(PairLab.bootWithArgument(lab.spec(), "belay.shell=10"))
                             .withGuestOs(GuestOs.WINDOWS)
-                            .withHardware(Hardware.LEGACY.withFlags(CpuFlags.HYPER_V));
+                            .withHardware(Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(CpuFlags.HYPER_V));
             var nic = desiredSpec.nics().getFirst();
             var previousSpec =
                     desiredSpec
@@ -70,13 +70,13 @@ class RealDevicesTest {
             lab.establishPair(lab.a, 1, lab.b, 2);
             lab.kill(lab.a, 1);
             QemuLab.awaitResult(
-                    lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+                    lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
             lab.useSpec(spec, PairPurpose.LOCKSTEP);
             lab.establishPair(lab.b, 2, lab.a, 3);
-            lab.qemu(lab.b, 2).destroyForcibly();
+            lab.qemuProcess(lab.b, 2).destroyForcibly();
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             QemuLab.awaitResult(
-                    lab.a.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(2)));
+                    lab.a.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(2)));
 
             lab.runInGuest(
                     "cd /sys/bus/pci/devices && ls *:09.0/virtio*/block/vda && grep %s *:05.0/virtio*/net/eth0/address"
@@ -91,7 +91,7 @@ class RealDevicesTest {
         try (var lab = new QemuLab(0)) {
             var root = writeBootableDisk(dir, "root", bus);
             var data = writeBootableDisk(dir, "data", bus);
-            var vm =
+            var originalSpec =
                     VmSpec.of(new VmName("web"), 256)
                             .withFirmware(firmware)
                             .withDisks(List.of(data, root))
@@ -100,25 +100,25 @@ class RealDevicesTest {
                                     List.of(
                                             new CdromSpec(
                                                     "rescue", Optional.of(writeBootableIso(dir)))));
-            var disks = new ArrayList<>(vm.disks());
+            var disks = new ArrayList<>(originalSpec.disks());
             if (firmware == Firmware.UEFI_SECURE) {
                 disks.add(DiskSpec.UEFI_VARIABLES);
             }
-            var specWithoutRoot = resolveDevices(vm.withDisks(List.of(data)), vm);
+            var specWithoutRoot = resolveDevices(originalSpec.withDisks(List.of(data)), originalSpec);
             var spec =
-                    resolveDevices(vm.withDisks(disks).withBootOrder(List.of()), specWithoutRoot)
+                    resolveDevices(originalSpec.withDisks(disks).withBootOrder(List.of()), specWithoutRoot)
                             .withBootOnce(Optional.of("rescue"));
-            var runRight = lab.runRight("web", 1);
+            var replicaId = lab.replicaId("web", 1);
             var serialLog =
-                    ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch())
+                    ReplicaFiles.of(lab.settings.runDir(), replicaId.vm(), replicaId.epoch())
                             .serialLog();
             boolean isBios = firmware == Firmware.BIOS;
 
             QemuLab.awaitResult(
-                    lab.hypervisor().replicas().start(runRight, spec, DiskHistory.NONE));
+                    lab.hypervisor().replicas().start(replicaId, spec, DiskHistory.NONE));
             assertThat(firstBootAttempt(serialLog, 0)).contains(isBios ? "rescue" : "DVD-ROM");
 
-            var qmp = new PairQmp(runRight, () -> lab.hypervisor().qmp(runRight));
+            var qmp = new PairQmp(replicaId, () -> lab.hypervisor().qmp(replicaId));
             qmp.run("stop");
             int logOffset = (int) Files.size(serialLog);
             qmp.run("system_reset");
@@ -133,7 +133,7 @@ class RealDevicesTest {
         return DeviceIdentity.resolve(
                 desiredSpec,
                 currentSpec,
-                number -> NicAddresses.generateMac(desiredSpec.name(), number));
+                nicNumber -> NicAddresses.generateMac(desiredSpec.name(), nicNumber));
     }
 
     /**

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.decision.DiskHistory;
 import dev.belay.decision.VmInput.Cause;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Tool;
@@ -56,55 +56,55 @@ class RealGuestTest {
         lab.close();
     }
 
-    private RunRight start() {
-        var runRight = lab.runRight("web", 1);
+    private ReplicaId startVm() {
+        var replicaId = lab.replicaId("web", 1);
         awaitResult(
                 lab.hypervisor()
                         .replicas()
-                        .start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
-        return runRight;
+                        .start(replicaId, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
+        return replicaId;
     }
 
-    private static ReplicaEvent poweredOffEvent(RunRight runRight) {
-        return new ReplicaEvent.Exited(runRight, Cause.POWERED_OFF, "the guest powered off");
+    private static ReplicaEvent poweredOffEvent(ReplicaId replicaId) {
+        return new ReplicaEvent.Exited(replicaId, Cause.POWERED_OFF, "the guest powered off");
     }
 
     /** The guest ignores the power button until it has booted. */
     @Test
     void shutdownRequestIsRepeatedUntilGuestReacts() throws Exception {
-        var runRight = start();
+        var replicaId = startVm();
 
         assertThat(
                         awaitResult(
                                 lab.hypervisor()
                                         .replicas()
-                                        .stop(runRight.vm(), runRight.epoch(), StopMode.SHUTDOWN)))
+                                        .stop(replicaId.vm(), replicaId.epoch(), StopMode.SHUTDOWN)))
                 .as("reason for killing the guest")
                 .isEmpty();
-        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(runRight));
+        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(replicaId));
         assertThat(lab.events).isEmpty();
     }
 
     @Test
     void killsUnresponsiveGuestAfter30SecondsOnServerShutdown() {
-        var runRight = lab.runRight("web", 1);
+        var replicaId = lab.replicaId("web", 1);
         var specWithoutOs = lab.spec("web", 1, List.of(DISK)).withBoot(Optional.empty());
         var replicas = lab.hypervisor().replicas();
-        awaitResult(replicas.start(runRight, specWithoutOs, DiskHistory.NONE));
+        awaitResult(replicas.start(replicaId, specWithoutOs, DiskHistory.NONE));
 
         var killReason =
-                awaitResult(replicas.stop(runRight.vm(), runRight.epoch(), StopMode.LEAVE));
+                awaitResult(replicas.stop(replicaId.vm(), replicaId.epoch(), StopMode.LEAVE));
 
         assertThat(killReason.orElseThrow())
                 .matches("killed after 3\\d s: the guest did not shut down");
     }
 
     @Test
-    void restartedNodeReportsThatGuestPoweredOffMeanwhile() throws Exception {
-        var runRight = start();
+    void reportsGuestPowerOffMissedWhileNodeProcessWasDown() throws Exception {
+        var replicaId = startVm();
         lab.awaitEcho(1);
         lab.hypervisor().close();
-        var files = ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch());
+        var files = ReplicaFiles.of(lab.settings.runDir(), replicaId.vm(), replicaId.epoch());
         var qmp =
                 awaitResult(
                         QmpClient.connect(
@@ -121,10 +121,10 @@ class RealGuestTest {
                                 .equals("shutdown"));
         qmp.close();
 
-        lab.reopen();
+        lab.simulateNodeRestart();
         awaitResult(lab.hypervisor().replicas().reattach());
 
-        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(runRight));
+        assertThat(lab.nextEvent(TIMEOUT)).isEqualTo(poweredOffEvent(replicaId));
     }
 
     @Test
@@ -133,7 +133,7 @@ class RealGuestTest {
         Files.createDirectories(directory);
         run("mount", "-t", "tmpfs", "-o", "size=32m", "belay-test", directory.toString());
         try {
-            var runRight = start();
+            var replicaId = startVm();
             lab.awaitEcho(1);
             var bootId = lab.bootId(1);
             var fillerFile = directory.resolve("ballast");
@@ -145,7 +145,7 @@ class RealGuestTest {
                             assertThat(
                                             lab.hypervisor()
                                                     .replicas()
-                                                    .guestProblem(runRight)
+                                                    .guestProblem(replicaId)
                                                     .orElse(""))
                                     .contains("'data'", directory + " is full"));
             assertThat(writes).isNotDone();
@@ -154,13 +154,13 @@ class RealGuestTest {
             await().atMost(TIMEOUT).until(writes::isDone);
             writes.join();
             await().atMost(TIMEOUT)
-                    .until(() -> lab.hypervisor().replicas().guestProblem(runRight).isEmpty());
+                    .until(() -> lab.hypervisor().replicas().guestProblem(replicaId).isEmpty());
             assertThat(lab.bootId(1)).isEqualTo(bootId);
             assertThat(lab.events).isEmpty();
             awaitResult(
                     lab.hypervisor()
                             .replicas()
-                            .stop(runRight.vm(), runRight.epoch(), StopMode.KILL));
+                            .stop(replicaId.vm(), replicaId.epoch(), StopMode.KILL));
         } finally {
             run("umount", "--lazy", directory.toString());
         }

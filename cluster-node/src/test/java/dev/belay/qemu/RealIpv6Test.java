@@ -74,7 +74,7 @@ class RealIpv6Test {
         }
     }
 
-    private static void start(PairLab lab) throws InterruptedException {
+    private static void startGuest(PairLab lab) throws InterruptedException {
         var spec = lab.spec();
         lab.useSpec(
                 spec.withBoot(PairLab.bootWithArgument(spec, "belay.shell=10"))
@@ -90,7 +90,7 @@ class RealIpv6Test {
     @Test
     void connectionsSurviveTakeoverWithoutLosingState() throws Exception {
         try (var lab = new PairLab()) {
-            start(lab);
+            startGuest(lab);
             try (var client = new ChainedReplyClient(lab.guestIpv6());
                     var pendingClient = new ChainedReplyClient(lab.guestIpv6())) {
                 for (int epoch = 1; epoch <= TAKEOVERS; epoch++) {
@@ -100,22 +100,22 @@ class RealIpv6Test {
                     long startNanos = System.nanoTime();
                     client.roundTrip();
                     client.roundTrip();
-                    long heldNanos = System.nanoTime() - startNanos;
+                    long twoRoundTripsNanos = System.nanoTime() - startNanos;
                     pendingClient.send("");
-                    lab.qemu(primary, epoch).destroyForcibly();
+                    lab.qemuProcess(primary, epoch).destroyForcibly();
                     startNanos = System.nanoTime();
                     RealPairTest.awaitEvent(secondary, ReplicaEvent.PeerLost.class);
                     QemuLab.awaitResult(
                             secondary
                                     .hypervisor()
                                     .pairs()
-                                    .goSolo(lab.runRight(epoch + 1), lab.runRight(epoch)));
+                                    .goSolo(lab.replicaId(epoch + 1), lab.replicaId(epoch)));
                     client.roundTrip();
                     pendingClient.receive();
                     System.out.printf(
                             "measured: takeover %d, %d ms per held reply, both answered after %d ms%n",
                             epoch,
-                            heldNanos / 2_000_000,
+                            twoRoundTripsNanos / 2_000_000,
                             (System.nanoTime() - startNanos) / 1_000_000);
                     lab.kill(primary, epoch);
                 }
@@ -124,9 +124,9 @@ class RealIpv6Test {
     }
 
     @Test
-    void holdsFramesAcrossNodeRestartUntilSecondaryIsLost() throws Exception {
+    void connectionSurvivesNodeRestartAndLossOfSecondary() throws Exception {
         try (var lab = new PairLab()) {
-            start(lab);
+            startGuest(lab);
             lab.establishPair(lab.a, 1, lab.b, 2);
             try (var client = new ChainedReplyClient(lab.guestIpv6());
                     var download = new Socket(lab.guestIpv6(), 10)) {
@@ -141,18 +141,18 @@ class RealIpv6Test {
                         "measured: 500 kB in %d ms%n",
                         (System.nanoTime() - startNanos) / 1_000_000);
 
-                QemuLab.awaitResult(lab.a.reopen().replicas().reattach());
+                QemuLab.awaitResult(lab.a.simulateNodeRestart().replicas().reattach());
                 client.roundTrip();
-                long checkpoints = lab.a.hypervisor().checkpointCount(lab.runRight(1));
+                long checkpointsBefore = lab.a.hypervisor().checkpointCount(lab.replicaId(1));
                 client.roundTrip();
                 client.roundTrip();
-                assertThat(lab.a.hypervisor().checkpointCount(lab.runRight(1)))
-                        .isGreaterThan(checkpoints);
+                assertThat(lab.a.hypervisor().checkpointCount(lab.replicaId(1)))
+                        .isGreaterThan(checkpointsBefore);
 
                 client.send("");
                 lab.kill(lab.b, 2);
                 QemuLab.awaitResult(
-                        lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+                        lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
                 client.receive();
                 client.roundTrip();
                 lab.establishPair(lab.a, 1, lab.b, 3);

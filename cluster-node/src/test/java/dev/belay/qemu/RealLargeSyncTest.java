@@ -44,7 +44,7 @@ class RealLargeSyncTest {
 
     @Test
     void largeSyncIsQueuedOnBothServersButSmallResyncIsNot() throws Exception {
-        start();
+        startVm();
         lab.runInGuest("dd if=/dev/urandom of=/dev/vdb bs=1M count=1 seek=999 oflag=direct");
         var restoreSlot = occupySenderSlot("the restore");
         occupySenderSlot("the clone");
@@ -59,15 +59,15 @@ class RealLargeSyncTest {
                 lab.b
                         .hypervisor()
                         .replicas()
-                        .stop(new VmName("one"), lab.runRight(2).epoch(), StopMode.KILL));
+                        .stop(new VmName("one"), lab.replicaId(2).epoch(), StopMode.KILL));
         await().atMost(TIMEOUT).until(() -> isQueuedBehind("the restore and the clone"));
         restoreSlot.close();
         assertThat(awaitResult(sync).getFirst().step()).isEqualTo("copied the disks");
-        awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
+        awaitResult(lab.b.hypervisor().pairs().awaitSync(lab.replicaId(2), lab.replicaId(1)));
 
         occupySenderSlot("another restore");
         occupyReceiverSlot("three");
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
         assertThat(lab.establishPair(lab.a, 1, lab.b, 3)).contains("KiB that had changed");
         assertThat(
                         Files.mismatch(
@@ -78,13 +78,13 @@ class RealLargeSyncTest {
 
     @Test
     void queuedSyncCanBeCanceled() throws Exception {
-        start();
+        startVm();
         occupySenderSlot("a");
         occupySenderSlot("b");
         var sync = lab.startSync(lab.a, 1, lab.b, 2);
         await().atMost(TIMEOUT).until(() -> isQueuedBehind("a and b"));
 
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
 
         assertThatThrownBy(() -> awaitResult(sync)).hasMessageContaining("canceled");
         assertThat(lab.isReachableOverIpv4(TIMEOUT)).isTrue();
@@ -92,7 +92,7 @@ class RealLargeSyncTest {
 
     @Test
     void longScanForHolesDoesNotCountAsStall() throws Exception {
-        start();
+        startVm();
         var source = PairLab.diskFile(lab.a, "data.raw");
         try (var file = new RandomAccessFile(source.toFile(), "rw")) {
             for (long offset = 0; offset < file.length(); offset += 256 << 10) {
@@ -108,8 +108,8 @@ class RealLargeSyncTest {
                                 .hypervisor()
                                 .pairs()
                                 .prepareSecondary(
-                                        lab.runRight(2),
-                                        lab.runRight(1),
+                                        lab.replicaId(2),
+                                        lab.replicaId(1),
                                         PairPurpose.MIRROR,
                                         lab.spec(),
                                         DiskHistory.HAS_RUN));
@@ -121,8 +121,8 @@ class RealLargeSyncTest {
                         .hypervisor()
                         .pairs()
                         .sync(
-                                lab.runRight(1),
-                                lab.runRight(2),
+                                lab.replicaId(1),
+                                lab.replicaId(2),
                                 address,
                                 (_, percent) -> {
                                     if (percent == 0) {
@@ -142,11 +142,11 @@ class RealLargeSyncTest {
     }
 
     private boolean isScanningForHoles() {
-        return lab.qmp(lab.a, 1).jobs().values().stream()
+        return lab.qmp(lab.a, 1).blockJobs().values().stream()
                 .anyMatch(job -> job.path("len").asLong() == 0);
     }
 
-    private void start() throws InterruptedException {
+    private void startVm() throws InterruptedException {
         lab.useDataDisk(PairLab.disk("data").withSizeMiB(1024), PairPurpose.MIRROR);
         lab.start(lab.a, 1);
     }
@@ -161,7 +161,7 @@ class RealLargeSyncTest {
 
     /** Takes one slot in server a's queue of bulk transfers. */
     private BulkQueue.Slot occupySenderSlot(String job) {
-        return lab.a.hypervisor().bulkQueue().enter(BulkQueue.Urgency.START, 0, job, _ -> {});
+        return lab.a.hypervisor().bulkQueue().acquire(BulkQueue.Urgency.START, 0, job, _ -> {});
     }
 
     /** Takes one slot in server b's queue of incoming syncs. */
@@ -171,8 +171,8 @@ class RealLargeSyncTest {
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.b.runRight(vm, 2),
-                                lab.b.runRight(vm, 1),
+                                lab.b.replicaId(vm, 2),
+                                lab.b.replicaId(vm, 1),
                                 PairPurpose.MIRROR,
                                 lab.spec().withName(new VmName(vm)),
                                 DiskHistory.HAS_RUN));

@@ -30,7 +30,7 @@ class RealLoadTest {
                         lab.hypervisor()
                                 .replicas()
                                 .start(
-                                        lab.runRight("vm" + i, 1),
+                                        lab.replicaId("vm" + i, 1),
                                         lab.spec("vm" + i, i, List.of(disk)),
                                         DiskHistory.NONE));
                 lab.awaitEcho(i);
@@ -41,8 +41,8 @@ class RealLoadTest {
             lab.request(3, 8, "x".repeat(200), Duration.ofMinutes(1));
             inspector.sampleLoad();
 
-            var latestSamples = inspector.loadHistory().latest();
-            assertThat(latestSamples)
+            var vmAndServerSamples = inspector.loadHistory().latestSamples();
+            assertThat(vmAndServerSamples)
                     .hasSize(VM_COUNT + 1)
                     .allSatisfy((_, sample) -> assertThat(sample.memoryBytes()).isPositive());
             var writerSample =
@@ -54,12 +54,12 @@ class RealLoadTest {
             assertThat(writerSample.networkOutBytes()).isPositive();
             assertThat(writerSample.networkInBytes()).isGreaterThan(writerSample.networkOutBytes());
 
-            var initialCpuTime = cpuTime();
+            var initialCpuTime = cpuTimeOfAllProcesses();
             for (int i = 0; i < SAMPLE_COUNT; i++) {
                 inspector.sampleLoad();
             }
             double cpuMillisPerSample =
-                    (double) cpuTime().minus(initialCpuTime).toMillis() / SAMPLE_COUNT;
+                    (double) cpuTimeOfAllProcesses().minus(initialCpuTime).toMillis() / SAMPLE_COUNT;
             System.out.printf(
                     "measured: %.1f ms of CPU per sample, or %.2f%% of a core%n",
                     cpuMillisPerSample,
@@ -71,7 +71,7 @@ class RealLoadTest {
      * Returns the total CPU time of all processes, because sampling also uses CPU time in the QEMU
      * processes.
      */
-    private static Duration cpuTime() {
+    private static Duration cpuTimeOfAllProcesses() {
         return ProcessHandle.allProcesses()
                 .flatMap(process -> process.info().totalCpuDuration().stream())
                 .reduce(Duration.ZERO, Duration::plus);

@@ -8,7 +8,7 @@ import dev.belay.model.ClusterImage;
 import dev.belay.os.Tool;
 import dev.belay.qemu.disk.BulkQueue;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore.Registrar;
 import java.io.ByteArrayInputStream;
@@ -70,8 +70,8 @@ class RealLocalImageStoreTest {
         var image = registeredImages.getFirst();
         assertThat(imageStore.reconcile(registeredImages, Set::of)).isEmpty();
         assertThat(imageStore.problems()).containsEntry(image.reference(), "");
-        qemuImg("compare", "-f", format, "-F", "qcow2", file.toString(), fileOf(image).toString());
-        assertThat(fileNames()).containsExactly(image.reference());
+        qemuImg("compare", "-f", format, "-F", "qcow2", file.toString(), storedFile(image).toString());
+        assertThat(storedFileNames()).containsExactly(image.reference());
     }
 
     @Test
@@ -83,7 +83,7 @@ class RealLocalImageStoreTest {
         assertThat(importImage(file)).contains("\"done\":true");
 
         assertThat(registeredImages.getFirst().iso()).isTrue();
-        assertThat(fileOf(registeredImages.getFirst())).hasBinaryContent(bytes);
+        assertThat(storedFile(registeredImages.getFirst())).hasBinaryContent(bytes);
     }
 
     /** Simulates an interrupted download. QEMU would silently read the missing part as zeros. */
@@ -95,8 +95,8 @@ class RealLocalImageStoreTest {
             out.setLength(out.length() / 2);
         }
 
-        assertThat(importError(file)).contains("truncated");
-        assertThat(fileNames()).isEmpty();
+        assertThat(importAndGetError(file)).contains("truncated");
+        assertThat(storedFileNames()).isEmpty();
     }
 
     @ParameterizedTest
@@ -121,8 +121,8 @@ class RealLocalImageStoreTest {
         Files.write(dir.resolve("packed.gz"), new byte[] {0x1f, (byte) 0x8b, 8, 0, 0, 0, 0, 0});
         Files.createFile(dir.resolve("empty.raw"));
 
-        assertThat(importError(dir.resolve(name))).contains(expectedMessage, name);
-        assertThat(fileNames()).isEmpty();
+        assertThat(importAndGetError(dir.resolve(name))).contains(expectedMessage, name);
+        assertThat(storedFileNames()).isEmpty();
     }
 
     @ParameterizedTest
@@ -138,7 +138,7 @@ class RealLocalImageStoreTest {
         Files.writeString(
                 file, Files.readString(file).replace("\nRW", "\n" + descriptorLine + "\nRW"));
 
-        assertThat(importError(file)).contains(expectedMessage);
+        assertThat(importAndGetError(file)).contains(expectedMessage);
     }
 
     @Test
@@ -154,7 +154,7 @@ class RealLocalImageStoreTest {
                 "2049M");
         Files.write(dir.resolve("disk-f002.vmdk"), new byte[512]);
 
-        assertThat(importError(file)).contains("is truncated");
+        assertThat(importAndGetError(file)).contains("is truncated");
     }
 
     @Test
@@ -162,7 +162,7 @@ class RealLocalImageStoreTest {
         var channel = startImport(createImageFile("raw"), _ -> Optional.of("too many images"));
 
         assertThat(readLastLine(channel)).contains("too many images");
-        assertThat(fileNames()).isEmpty();
+        assertThat(storedFileNames()).isEmpty();
     }
 
     /** Uses a fake qemu-img whose conversion never finishes. */
@@ -170,18 +170,18 @@ class RealLocalImageStoreTest {
     void canceledImportLeavesNoFiles() throws IOException {
         var file = createImageFile("raw");
         var programs = Files.createDirectory(dir.resolve("programs"));
-        TestProgram.write(
+        TestProgram.writeScript(
                 programs.resolve(settings.qemuImg().getFileName()),
                 "#!/bin/sh\n[ \"$1\" != convert ] || { printf '(5.00/100%%%%)\\r'; exec sleep 1000; }\nexec '%s' \"$@\"\n"
                         .formatted(settings.qemuImg()));
         imageStore = new LocalImageStore(settings.withProgramsIn(programs), new BulkQueue());
         var channel = startImport(file, _ -> Optional.empty());
         assertThat(channel.read()).isNotEmpty();
-        Awaitility.await().atMost(TIMEOUT).until(() -> !fileNames().isEmpty());
+        Awaitility.await().atMost(TIMEOUT).until(() -> !storedFileNames().isEmpty());
 
         channel.close();
 
-        Awaitility.await().atMost(TIMEOUT).until(() -> fileNames().isEmpty());
+        Awaitility.await().atMost(TIMEOUT).until(() -> storedFileNames().isEmpty());
     }
 
     @Test
@@ -225,7 +225,7 @@ class RealLocalImageStoreTest {
         var image = registeredImages.getFirst();
         Files.write(dir.resolve("data/images/" + UUID.randomUUID() + ".unfinished"), new byte[5]);
         var unrelatedFile = Files.write(dir.resolve("data/images/notes.txt"), new byte[5]);
-        try (var out = new RandomAccessFile(fileOf(image).toFile(), "rw")) {
+        try (var out = new RandomAccessFile(storedFile(image).toFile(), "rw")) {
             out.setLength(out.length() / 2);
         }
 
@@ -234,7 +234,7 @@ class RealLocalImageStoreTest {
                                 .reconcile(registeredImages, Set::of))
                 .containsExactly(image);
 
-        assertThat(fileNames())
+        assertThat(storedFileNames())
                 .containsExactlyInAnyOrder(
                         unrelatedFile.getFileName().toString(), image.reference() + ".damaged");
     }
@@ -249,15 +249,15 @@ class RealLocalImageStoreTest {
                         }));
     }
 
-    private GuestChannel startImport(Path file, Registrar admission) {
+    private DataChannel startImport(Path file, Registrar registrar) {
         return new ProgressChannel(
-                imageStore.add("debian", file.toString(), admission).toCompletableFuture().join());
+                imageStore.startImport("debian", file.toString(), registrar).toCompletableFuture().join());
     }
 
     /**
      * Returns the error message, whether it is thrown at the start or reported through the channel.
      */
-    private String importError(Path file) throws IOException {
+    private String importAndGetError(Path file) throws IOException {
         try {
             return importImage(file);
         } catch (CompletionException e) {
@@ -272,11 +272,11 @@ class RealLocalImageStoreTest {
      * Returns the last progress message. The import has finished changing files when this method
      * returns.
      */
-    private static String readLastLine(GuestChannel channel) throws IOException {
+    private static String readLastLine(DataChannel channel) throws IOException {
         return new String(readAll(channel), StandardCharsets.UTF_8).lines().toList().getLast();
     }
 
-    private static byte[] readAll(GuestChannel channel) throws IOException {
+    private static byte[] readAll(DataChannel channel) throws IOException {
         try (channel) {
             var out = new ByteArrayOutputStream();
             for (var chunk = channel.read(); chunk.length > 0; chunk = channel.read()) {
@@ -286,11 +286,11 @@ class RealLocalImageStoreTest {
         }
     }
 
-    private Path fileOf(ClusterImage image) {
+    private Path storedFile(ClusterImage image) {
         return imageStore.paths().file(image);
     }
 
-    private List<String> fileNames() throws IOException {
+    private List<String> storedFileNames() throws IOException {
         var directory = imageStore.paths().root();
         if (!Files.isDirectory(directory)) {
             return List.of();

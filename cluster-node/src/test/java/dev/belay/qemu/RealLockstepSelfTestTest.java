@@ -44,7 +44,7 @@ class RealLockstepSelfTestTest {
                 .pairs(
                         PairSettings.of(
                                 Duration.ofMillis(400),
-                                PairSettings.DEFAULT.delayBounds(),
+                                PairSettings.DEFAULT.checkpointDelayBounds(),
                                 PairSettings.DEFAULT.latencyBudget(),
                                 PairSettings.DEFAULT.mirrorTimeout(),
                                 Optional.of(dir.resolve("results"))))
@@ -52,14 +52,14 @@ class RealLockstepSelfTestTest {
     }
 
     /** Returns a script that runs the given line and then the real QEMU. */
-    private Path wrapQemu(String line) {
-        return TestProgram.write(
+    private Path wrapQemu(String shellCommand) {
+        return TestProgram.writeScript(
                 dir.resolve("qemu"),
                 "#!/bin/bash\n%s\nexec %s \"$@\"\n"
-                        .formatted(line, QemuLab.pathFromEnv("BELAY_QEMU")));
+                        .formatted(shellCommand, QemuLab.pathFromEnv("BELAY_QEMU")));
     }
 
-    private static LockstepSelfTest selfTest(QemuSettings settings) {
+    private static LockstepSelfTest newSelfTest(QemuSettings settings) {
         var installation = new QemuInstallation(settings);
         return new LockstepSelfTest(
                 settings,
@@ -93,11 +93,11 @@ class RealLockstepSelfTestTest {
     }
 
     @Test
-    void workingQemuIsTestedOncePerBuild() throws Exception {
+    void passingResultIsCachedPerQemuBuild() throws Exception {
         var settings = settings(QemuLab.pathFromEnv("BELAY_QEMU"));
         var initialTaps = Taps.devicesWithPrefix("");
         var startNanos = System.nanoTime();
-        var firstRun = selfTest(settings);
+        var firstRun = newSelfTest(settings);
         firstRun.start();
         awaitPass(firstRun);
         System.out.printf(
@@ -112,14 +112,14 @@ class RealLockstepSelfTestTest {
                     assertThat(newTaps).isEmpty();
                 });
         assertThat(Tool.run(Duration.ofSeconds(30), List.of("nft", "list", "tables")).output())
-                .doesNotContain(TapNames.of(settings).table());
+                .doesNotContain(TapNames.of(settings).filterTableName());
 
-        var secondRun = selfTest(settings);
+        var secondRun = newSelfTest(settings);
         secondRun.start();
         assertThat(secondRun.problem()).isEmpty();
 
         // A different build needs its own self-test.
-        var otherBuildRun = selfTest(settings(wrapQemu("")));
+        var otherBuildRun = newSelfTest(settings(wrapQemu("")));
         otherBuildRun.start();
         assertThat(otherBuildRun.problem().orElseThrow()).contains("self-test is running on alpha");
         awaitPass(otherBuildRun);
@@ -128,7 +128,7 @@ class RealLockstepSelfTestTest {
     @Test
     void reportsWhichStepFailed() throws Exception {
         var selfTest =
-                selfTest(
+                newSelfTest(
                         settings(
                                 wrapQemu(
                                         "case \"$*\" in *-incoming*) echo 'no COLO in this build'; exit 1;; esac")));

@@ -88,21 +88,21 @@ class RealMigrationTest {
         awaitResult(
                 to.hypervisor()
                         .pairs()
-                        .awaitLockstep(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
+                        .awaitSync(lab.replicaId(targetEpoch), lab.replicaId(sourceEpoch)));
         var sourceKilled = kill(from, sourceEpoch);
         var resumeTimings =
                 awaitResult(
                         to.hypervisor()
                                 .pairs()
-                                .goSolo(lab.runRight(targetEpoch), lab.runRight(sourceEpoch)));
+                                .goSolo(lab.replicaId(targetEpoch), lab.replicaId(sourceEpoch)));
         awaitResult(sourceKilled);
         printTimings(timings);
         printTimings(resumeTimings);
     }
 
     private CompletionStage<?> kill(QemuLab server, int epoch) {
-        var runRight = lab.runRight(epoch);
-        return server.hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.KILL);
+        var replicaId = lab.replicaId(epoch);
+        return server.hypervisor().replicas().stop(replicaId.vm(), replicaId.epoch(), StopMode.KILL);
     }
 
     private static void printTimings(List<Timing> timings) {
@@ -123,15 +123,15 @@ class RealMigrationTest {
         startWithDisk(disk(kind).withFastPath(fastPath));
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             migrate(lab.a, 1, lab.b, 2);
-            assertThat(lab.progress).contains("MIGRATION 100");
-            diskClient.awaitReplies(20);
-            memoryClient.awaitReplies(20);
+            assertThat(lab.progressReports).contains("MIGRATION 100");
+            diskClient.awaitMoreReplies(20);
+            memoryClient.awaitMoreReplies(20);
             assertThat(lab.a.hypervisor().replicas().runningReplicas()).isEmpty();
             migrate(lab.b, 2, lab.a, 3);
-            diskClient.awaitReplies(20);
-            memoryClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
+            memoryClient.awaitMoreReplies(20);
             System.out.println(
                     "measured: max latency in ms (memory, disk): "
                             + memoryClient.getAndResetMaxLatencyMillis()
@@ -140,9 +140,9 @@ class RealMigrationTest {
             memoryClient.assertNoFailure();
             diskClient.assertNoFailure();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            var storedRecords = lab.recordCount();
+            var storedLines = lab.storedLineCount();
             // The client keeps writing meanwhile.
-            assertThat(storedRecords)
+            assertThat(storedLines)
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
@@ -152,16 +152,16 @@ class RealMigrationTest {
     void targetWaitsUntilSourceQemuReleasesDiskLock() throws Exception {
         startWithDisk(disk(DiskKind.SHARED).withFastPath(true));
         lab.establishPair(lab.a, 1, lab.b, 2);
-        var resumed = lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1));
+        var resumed = lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1));
         await().atMost(Duration.ofMinutes(1))
-                .until(() -> lab.storageQmp(lab.b, 2).nodes().containsKey("leg0"));
+                .until(() -> lab.storageQmp(lab.b, 2).blockNodes().containsKey("leg0"));
         assertThat(resumed).isNotDone();
 
         awaitResult(kill(lab.a, 1));
 
         awaitResult(resumed);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(5);
+            diskClient.awaitMoreReplies(5);
         }
     }
 
@@ -172,9 +172,9 @@ class RealMigrationTest {
                 PairPurpose.MIGRATION);
         lab.start(lab.a, 1);
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7)) {
-            memoryClient.awaitReplies(20);
+            memoryClient.awaitMoreReplies(20);
             migrate(lab.a, 1, lab.b, 2);
-            memoryClient.awaitReplies(20);
+            memoryClient.awaitMoreReplies(20);
             memoryClient.assertNoFailure();
         }
     }
@@ -184,15 +184,15 @@ class RealMigrationTest {
         startWithDisk(DiskKind.SHARED);
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             lab.sync(lab.a, 1, lab.b, 2);
-            assertThat(lab.qmp(lab.a, 1).status()).isEqualTo("postmigrate");
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            diskClient.awaitReplies(20);
-            assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("paused");
+            assertThat(lab.qmp(lab.a, 1).runState()).isEqualTo("postmigrate");
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            diskClient.awaitMoreReplies(20);
+            assertThat(lab.qmp(lab.b, 2).runState()).isEqualTo("paused");
             awaitResult(kill(lab.b, 2));
             migrate(lab.a, 1, lab.b, 3);
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             memoryClient.assertNoFailure();
             diskClient.assertNoFailure();
         }
@@ -205,17 +205,17 @@ class RealMigrationTest {
     void guestKeepsRunningWhenTargetQemuDies(DiskKind kind) throws Exception {
         startWithDisk(kind);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             var address = awaitResult(prepareTarget(2));
-            var target = lab.qemu(lab.b, 2);
+            var target = lab.qemuProcess(lab.b, 2);
             assertThatThrownBy(() ->
                             awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
                                             .sync(
-                                                    lab.runRight(1),
-                                                    lab.runRight(2),
+                                                    lab.replicaId(1),
+                                                    lab.replicaId(2),
                                                     address,
                                                     (_, _) -> target.destroyForcibly())))
                     .isInstanceOfSatisfying(
@@ -224,8 +224,8 @@ class RealMigrationTest {
                                 assertThat(e).hasMessageContaining("could not be migrated to");
                                 assertThat(e.isRolledBack()).isTrue();
                             });
-            diskClient.awaitReplies(20);
-            assertThat(lab.qmp(lab.a, 1).jobs()).isEmpty();
+            diskClient.awaitMoreReplies(20);
+            assertThat(lab.qmp(lab.a, 1).blockJobs()).isEmpty();
             diskClient.assertNoFailure();
         }
     }
@@ -235,8 +235,8 @@ class RealMigrationTest {
                 .hypervisor()
                 .pairs()
                 .prepareSecondary(
-                        lab.runRight(epoch),
-                        lab.runRight(1),
+                        lab.replicaId(epoch),
+                        lab.replicaId(1),
                         PairPurpose.MIGRATION,
                         lab.spec(),
                         DiskHistory.HAS_RUN);
@@ -244,11 +244,11 @@ class RealMigrationTest {
 
     /** Simulates a node restart, and waits until the node has reconnected to QEMU. */
     private void restartNode(QemuLab server, int epoch) {
-        server.reopen();
+        server.simulateNodeRestart();
         assertThat(awaitResult(server.hypervisor().replicas().reattach())).hasSize(1);
         Awaitility.await()
                 .atMost(Duration.ofMinutes(1))
-                .until(() -> server.hypervisor().qmp(lab.runRight(epoch)) != null);
+                .until(() -> server.hypervisor().qmp(lab.replicaId(epoch)) != null);
     }
 
     /** After the restarts, only the persisted state shows that the transfer has finished. */
@@ -256,7 +256,7 @@ class RealMigrationTest {
     void completesWhenBothNodesRestartBeforeSwitchover() throws Exception {
         startWithDisk(DiskKind.SHARED);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             lab.sync(lab.a, 1, lab.b, 2);
             restartNode(lab.a, 1);
             restartNode(lab.b, 2);
@@ -267,18 +267,18 @@ class RealMigrationTest {
                                             .hypervisor()
                                             .pairs()
                                             .sync(
-                                                    lab.runRight(1),
-                                                    lab.runRight(2),
+                                                    lab.replicaId(1),
+                                                    lab.replicaId(2),
                                                     address,
                                                     (_, _) -> {})))
                     .as("the transfer has already finished")
                     .isEmpty();
-            assertThat(lab.qmp(lab.a, 1).status()).isEqualTo("postmigrate");
-            awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(2), lab.runRight(1)));
+            assertThat(lab.qmp(lab.a, 1).runState()).isEqualTo("postmigrate");
+            awaitResult(lab.b.hypervisor().pairs().awaitSync(lab.replicaId(2), lab.replicaId(1)));
             var sourceKilled = kill(lab.a, 1);
-            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
             awaitResult(sourceKilled);
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             diskClient.assertNoFailure();
         }
     }
@@ -305,9 +305,9 @@ class RealMigrationTest {
                                 lab.b
                                         .hypervisor()
                                         .pairs()
-                                        .goSolo(lab.runRight(2), lab.runRight(1))))
+                                        .goSolo(lab.replicaId(2), lab.replicaId(1))))
                 .hasMessageContaining("migration is incomplete");
-        assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("inmigrate");
+        assertThat(lab.qmp(lab.b, 2).runState()).isEqualTo("inmigrate");
     }
 
     /**
@@ -318,30 +318,30 @@ class RealMigrationTest {
     void targetWaitsUntilSourceReleasesSharedDisk() throws Exception {
         startWithDisk(DiskKind.SHARED);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             lab.sync(lab.a, 1, lab.b, 2);
             var firstAttempt =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.runRight(2), lab.runRight(1))
+                            .goSolo(lab.replicaId(2), lab.replicaId(1))
                             .toCompletableFuture();
             assertThatThrownBy(() -> firstAttempt.get(2, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
-            assertThat(lab.qmp(lab.b, 2).status()).isEqualTo("paused");
+            assertThat(lab.qmp(lab.b, 2).runState()).isEqualTo("paused");
             // After a restart, the node must continue the interrupted operation.
             restartNode(lab.b, 2);
             var secondAttempt =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.runRight(2), lab.runRight(1))
+                            .goSolo(lab.replicaId(2), lab.replicaId(1))
                             .toCompletableFuture();
             assertThatThrownBy(() -> secondAttempt.get(2, TimeUnit.SECONDS))
                     .isInstanceOf(TimeoutException.class);
             awaitResult(kill(lab.a, 1));
             awaitResult(secondAttempt);
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             diskClient.assertNoFailure();
         }
     }

@@ -11,7 +11,7 @@ import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.runtime.ReplicaFiles;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
@@ -76,13 +76,13 @@ class RealMirrorTest {
                 mirrorServer
                         .hypervisor()
                         .pairs()
-                        .awaitLockstep(lab.runRight(mirrorEpoch), lab.runRight(primaryEpoch)));
+                        .awaitSync(lab.replicaId(mirrorEpoch), lab.replicaId(primaryEpoch)));
         printElapsed("mirrored, " + timings, startNanos);
         // No bitmap may remain on the local block node, because it would not record the mirrored
         // writes.
         assertThat(
                         lab.qmp(primary, primaryEpoch)
-                                .bitmaps("leg0L." + lab.runRight(primaryEpoch).epoch()))
+                                .bitmaps("leg0L." + lab.replicaId(primaryEpoch).epoch()))
                 .isEmpty();
         return timings.getFirst().step().contains("KiB that had changed");
     }
@@ -102,7 +102,7 @@ class RealMirrorTest {
 
     private void continueWithoutMirror(int mirrorEpoch, long lostAtNanos) {
         printElapsed("time from mirror loss to detection", lostAtNanos);
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(mirrorEpoch)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(mirrorEpoch)));
         printElapsed("time from mirror loss until the guest resumed", lostAtNanos);
     }
 
@@ -111,7 +111,7 @@ class RealMirrorTest {
     }
 
     /** Pauses the guest, and asserts that both disk copies are identical. */
-    private void assertSameBytes() throws IOException {
+    private void assertCopiesIdentical() throws IOException {
         var qmp = lab.qmp(lab.a, 1);
         qmp.run("stop");
         assertThat(Files.mismatch(rootDiskFile(lab.a), rootDiskFile(lab.b))).isEqualTo(-1);
@@ -120,49 +120,49 @@ class RealMirrorTest {
 
     private void assertStandalone() {
         var qmp = lab.qmp(lab.a, 1);
-        assertThat(qmp.nodes().keySet())
+        assertThat(qmp.blockNodes().keySet())
                 .filteredOn(blockNode -> !blockNode.startsWith("#"))
                 .containsExactlyInAnyOrder("vd0", "leg0L.e1");
-        assertThat(qmp.jobs()).isEmpty();
-        assertThat(qmp.status()).isEqualTo("running");
+        assertThat(qmp.blockJobs()).isEmpty();
+        assertThat(qmp.runState()).isEqualTo("running");
     }
 
     @Test
     void restartFromMirrorKeepsAllAcknowledgedWrites() throws Exception {
         lab.start(lab.a, 1);
         long acknowledgedWrites;
-        try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
+        try (var echoClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             assertThat(syncMirror(lab.a, 1, lab.b, 2)).isFalse();
-            assertThat(lab.progress).contains("MIRROR 100");
+            assertThat(lab.progressReports).contains("MIRROR 100");
             assertThat(lab.a.hypervisor().replicas().runningReplicas())
                     .allSatisfy(status ->
                             assertThat(status.pairRole())
-                                    .isEqualTo(new PairRole.Primary(lab.runRight(2))));
+                                    .isEqualTo(new PairRole.Primary(lab.replicaId(2))));
             assertThat(lab.b.hypervisor().replicas().runningReplicas())
                     .allSatisfy(status ->
                             assertThat(status.pairRole())
-                                    .isEqualTo(new PairRole.Secondary(lab.runRight(1))))
+                                    .isEqualTo(new PairRole.Secondary(lab.replicaId(1))))
                     .hasSize(1);
-            diskClient.awaitReplies(30);
-            memoryClient.awaitReplies(10);
-            assertSameBytes();
+            diskClient.awaitMoreReplies(30);
+            echoClient.awaitMoreReplies(10);
+            assertCopiesIdentical();
 
             var lostAtNanos = System.nanoTime();
             lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
             RealPairTest.awaitEvent(lab.b, ReplicaEvent.Exited.class);
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             continueWithoutMirror(2, lostAtNanos);
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             assertStandalone();
 
             assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("incremental sync").isTrue();
-            diskClient.awaitReplies(20);
-            assertSameBytes();
+            diskClient.awaitMoreReplies(20);
+            assertCopiesIdentical();
             // Missed heartbeats from the mirror's node do not by themselves end the mirroring.
-            assertThat(lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1))).isFalse();
-            diskClient.awaitReplies(20);
+            assertThat(lab.a.hypervisor().pairs().onPeerSilent(lab.replicaId(1))).isFalse();
+            diskClient.awaitMoreReplies(20);
             // Now simulate a hang. Unlike a killed daemon, a paused daemon leaves its connection
             // open.
             lostAtNanos = System.nanoTime();
@@ -171,26 +171,26 @@ class RealMirrorTest {
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             continueWithoutMirror(3, lostAtNanos);
             mirrorDaemon.destroyForcibly();
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             assertStandalone();
             System.out.println(
                     "measured: max latency in ms (memory, disk): "
-                            + memoryClient.getAndResetMaxLatencyMillis()
+                            + echoClient.getAndResetMaxLatencyMillis()
                             + " "
                             + diskClient.getAndResetMaxLatencyMillis());
 
             assertThat(syncMirror(lab.a, 1, lab.b, 4)).as("incremental sync").isTrue();
-            diskClient.awaitReplies(20);
-            assertSameBytes();
-            memoryClient.assertNoFailure();
+            diskClient.awaitMoreReplies(20);
+            assertCopiesIdentical();
+            echoClient.assertNoFailure();
             diskClient.assertNoFailure();
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.Exited.class);
             acknowledgedWrites = diskClient.lastSequenceNumber();
         }
         lab.start(lab.b, 5);
         // One record may have been written but not acknowledged.
-        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     @Test
@@ -199,7 +199,7 @@ class RealMirrorTest {
         long acknowledgedWrites;
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             lab.replicaProcess(lab.a, 1, Role.STORAGE).destroyForcibly();
             var event = lab.a.nextEvent(Duration.ofSeconds(30));
             assertThat(event).isInstanceOf(ReplicaEvent.DiskFailed.class);
@@ -209,9 +209,9 @@ class RealMirrorTest {
                 lab.a
                         .hypervisor()
                         .replicas()
-                        .stop(lab.runRight(1).vm(), lab.runRight(1).epoch(), StopMode.KILL));
+                        .stop(lab.replicaId(1).vm(), lab.replicaId(1).epoch(), StopMode.KILL));
         lab.start(lab.b, 3);
-        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     /**
@@ -227,13 +227,13 @@ class RealMirrorTest {
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
             DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, sector);
-            DiskFaultInjector.read(lab.qmp(lab.a, 1), 0, sector);
+            DiskFaultInjector.readSector(lab.qmp(lab.a, 1), 0, sector);
             assertThat(qemuLogTail()).contains("read 512/512 bytes");
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            diskClient.awaitReplies(10);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            diskClient.awaitMoreReplies(10);
             assertThat(lab.a.events).isEmpty();
             assertStandalone();
         }
@@ -244,13 +244,13 @@ class RealMirrorTest {
     void unreadableSectorFailsSyncButGuestContinues() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(5);
+            diskClient.awaitMoreReplies(5);
             DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 2);
             for (var mirrorEpoch = 2; mirrorEpoch <= 4; mirrorEpoch++) {
-                var secondaryEpoch = mirrorEpoch;
-                assertThatThrownBy(() -> lab.sync(lab.a, 1, lab.b, secondaryEpoch))
+                var attemptEpoch = mirrorEpoch;
+                assertThatThrownBy(() -> lab.sync(lab.a, 1, lab.b, attemptEpoch))
                         .hasMessageContaining("could not replicate");
-                diskClient.awaitReplies(10);
+                diskClient.awaitMoreReplies(10);
                 assertStandalone();
             }
             assertThat(lab.a.events).isEmpty();
@@ -263,28 +263,28 @@ class RealMirrorTest {
         var spec = lab.spec();
         lab.useSpec(spec.withBoot(Optional.empty()));
         awaitResult(
-                lab.a.hypervisor().replicas().start(lab.runRight(1), lab.spec(), DiskHistory.NONE));
+                lab.a.hypervisor().replicas().start(lab.replicaId(1), lab.spec(), DiskHistory.NONE));
         Files.write(rootDiskFile(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
         var qmp = lab.qmp(lab.a, 1);
         // Wait until the firmware reads the boot sector, because an earlier reset would make it
         // hang.
-        awaitReads(qmp, "rd_operations");
+        awaitNonzeroBlockStat(qmp, "rd_operations");
         DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 0);
         qmp.run("system_reset");
-        awaitReads(qmp, "failed_rd_operations");
-        assertThat(qmp.status()).isEqualTo("running");
+        awaitNonzeroBlockStat(qmp, "failed_rd_operations");
+        assertThat(qmp.runState()).isEqualTo("running");
         assertThat(lab.a.events).isEmpty();
     }
 
-    private static void awaitReads(PairQmp qmp, String counter) {
+    private static void awaitNonzeroBlockStat(PairQmp qmp, String counter) {
         Awaitility.await()
                 .atMost(TIMEOUT)
                 .until(() -> qmp.run("query-blockstats").at("/0/stats/" + counter).asLong() > 0);
     }
 
     private String qemuLogTail() {
-        var runRight = lab.runRight(1);
-        return ReplicaFiles.of(lab.a.settings.runDir(), runRight.vm(), runRight.epoch())
+        var replicaId = lab.replicaId(1);
+        return ReplicaFiles.of(lab.a.settings.runDir(), replicaId.vm(), replicaId.epoch())
                 .logTail(Role.QEMU);
     }
 
@@ -296,7 +296,7 @@ class RealMirrorTest {
     void localDiskFailureDuringSyncAbortsSyncAndIsReported() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(5);
+            diskClient.awaitMoreReplies(5);
             assertThatThrownBy(() -> awaitResult(syncWithFault(this::breakLocalDisk)))
                     .hasMessageContaining("local disk failed");
             assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.DiskFailed.class).disk())
@@ -310,8 +310,8 @@ class RealMirrorTest {
                 .hypervisor()
                 .pairs()
                 .sync(
-                        lab.runRight(1),
-                        lab.runRight(2),
+                        lab.replicaId(1),
+                        lab.replicaId(2),
                         prepareMirror(2),
                         (_, _) -> {
                             if (injected.compareAndSet(false, true)) {
@@ -324,7 +324,7 @@ class RealMirrorTest {
         DiskFaultInjector.failAll(lab.storageQmp(lab.a, 1), 0, "write");
         Awaitility.await()
                 .atMost(TIMEOUT)
-                .until(() -> lab.qmp(lab.a, 1).status().equals("io-error"));
+                .until(() -> lab.qmp(lab.a, 1).runState().equals("io-error"));
     }
 
     /**
@@ -337,11 +337,11 @@ class RealMirrorTest {
     void guestSurvivesInterruptedSyncs() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(5);
+            diskClient.awaitMoreReplies(5);
             var lastEpoch = 7;
             for (var mirrorEpoch = 2; mirrorEpoch <= lastEpoch; mirrorEpoch++) {
                 runInterruptedSync(mirrorEpoch);
-                diskClient.awaitReplies(5);
+                diskClient.awaitMoreReplies(5);
                 assertStandalone();
             }
             // A partial copy can neither be booted nor serve as the base of an incremental sync.
@@ -351,13 +351,13 @@ class RealMirrorTest {
                                             .hypervisor()
                                             .replicas()
                                             .start(
-                                                    lab.runRight(lastEpoch + 1),
+                                                    lab.replicaId(lastEpoch + 1),
                                                     lab.spec(),
                                                     DiskHistory.HAS_RUN)))
                     .hasMessageContaining("are incomplete");
             assertThat(syncMirror(lab.a, 1, lab.b, lastEpoch + 2)).as("incremental sync").isFalse();
-            diskClient.awaitReplies(20);
-            assertSameBytes();
+            diskClient.awaitMoreReplies(20);
+            assertCopiesIdentical();
         }
     }
 
@@ -367,8 +367,8 @@ class RealMirrorTest {
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.runRight(mirrorEpoch),
-                                lab.runRight(1),
+                                lab.replicaId(mirrorEpoch),
+                                lab.replicaId(1),
                                 PairPurpose.MIRROR,
                                 lab.spec(),
                                 DiskHistory.HAS_RUN));
@@ -383,8 +383,8 @@ class RealMirrorTest {
                                         .hypervisor()
                                         .pairs()
                                         .sync(
-                                                lab.runRight(1),
-                                                lab.runRight(mirrorEpoch),
+                                                lab.replicaId(1),
+                                                lab.replicaId(mirrorEpoch),
                                                 address,
                                                 (_, _) -> mirrorDaemon.destroyForcibly())))
                 .isInstanceOfSatisfying(
@@ -403,21 +403,21 @@ class RealMirrorTest {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             var qmp = lab.qmp(lab.a, 1);
-            var mirrorEpoch = lab.runRight(2).epoch();
-            var quorumNodeName = PairCommand.quorumNodeName(0, mirrorEpoch);
-            PairCommand.placeholderNodes(0, mirrorEpoch, qmp.size("vd0"))
+            var mirrorEpoch = lab.replicaId(2).epoch();
+            var quorumNodeName = PairQemuArguments.quorumNodeName(0, mirrorEpoch);
+            PairQemuArguments.placeholderNodes(0, mirrorEpoch, qmp.sizeInBytes("vd0"))
                     .forEach(blockNode -> qmp.run("blockdev-add", blockNode));
             qmp.run(
                     "x-blockdev-change",
                     QmpClient.arguments()
                             .put("parent", quorumNodeName)
-                            .put("node", PairCommand.placeholderNodeName(0, mirrorEpoch)));
-            qmp.nodes()
+                            .put("node", PairQemuArguments.placeholderNodeName(0, mirrorEpoch)));
+            qmp.blockNodes()
                     .getOrDefault(quorumNodeName, Map.of())
                     .forEach((child, blockNode) -> {
-                        if (blockNode.equals(PairCommand.remoteNodeName(0, mirrorEpoch))) {
+                        if (blockNode.equals(PairQemuArguments.remoteNodeName(0, mirrorEpoch))) {
                             qmp.run(
                                     "x-blockdev-change",
                                     QmpClient.arguments()
@@ -427,13 +427,13 @@ class RealMirrorTest {
                     });
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
             // Poll, because QEMU reports the write error before it pauses the guest.
-            Awaitility.await().atMost(TIMEOUT).until(() -> qmp.status().equals("io-error"));
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            diskClient.awaitReplies(20);
+            Awaitility.await().atMost(TIMEOUT).until(() -> qmp.runState().equals("io-error"));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            diskClient.awaitMoreReplies(20);
             assertStandalone();
             assertThat(syncMirror(lab.a, 1, lab.b, 3)).as("incremental sync").isTrue();
-            diskClient.awaitReplies(10);
-            assertSameBytes();
+            diskClient.awaitMoreReplies(10);
+            assertCopiesIdentical();
         }
     }
 
@@ -442,9 +442,9 @@ class RealMirrorTest {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
-            diskClient.awaitReplies(10);
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            diskClient.awaitMoreReplies(10);
             lab.useSpec(PairLab.atSystemLevel(lab.spec()), PairPurpose.LOCKSTEP);
             for (var secondaryEpoch = 3; secondaryEpoch <= 5; secondaryEpoch++) {
                 var timings = lab.sync(lab.a, 1, lab.b, secondaryEpoch);
@@ -453,28 +453,28 @@ class RealMirrorTest {
                         lab.b
                                 .hypervisor()
                                 .pairs()
-                                .awaitLockstep(lab.runRight(secondaryEpoch), lab.runRight(1)));
-                diskClient.awaitReplies(10);
-                var epoch = lab.runRight(secondaryEpoch).epoch();
+                                .awaitSync(lab.replicaId(secondaryEpoch), lab.replicaId(1)));
+                diskClient.awaitMoreReplies(10);
+                var epoch = lab.replicaId(secondaryEpoch).epoch();
                 lab.qmp(lab.a, 1).run("stop");
-                var dirtyInLockstep = dirtyBytes(PairCommand.quorumNodeName(0, epoch));
+                var dirtyInLockstep = dirtyBytes(PairQemuArguments.quorumNodeName(0, epoch));
                 assertThat(dirtyInLockstep).isPositive();
-                lab.qemu(lab.b, secondaryEpoch).destroyForcibly();
+                lab.qemuProcess(lab.b, secondaryEpoch).destroyForcibly();
                 RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
                 awaitResult(
                         lab.a
                                 .hypervisor()
                                 .pairs()
-                                .goSolo(lab.runRight(1), lab.runRight(secondaryEpoch)));
+                                .goSolo(lab.replicaId(1), lab.replicaId(secondaryEpoch)));
                 assertThat(dirtyBytes("leg0L.e1"))
                         .as("dirty bytes tracked during and after lockstep")
                         .isGreaterThanOrEqualTo(dirtyInLockstep);
-                diskClient.awaitReplies(10);
+                diskClient.awaitMoreReplies(10);
             }
             lab.useSpec(lab.spec().atLevel(ProtectionLevel.RESTART), PairPurpose.MIRROR);
             assertThat(syncMirror(lab.a, 1, lab.b, 6)).as("incremental sync").isTrue();
-            diskClient.awaitReplies(10);
-            assertSameBytes();
+            diskClient.awaitMoreReplies(10);
+            assertCopiesIdentical();
         }
     }
 
@@ -483,31 +483,31 @@ class RealMirrorTest {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             syncMirror(lab.a, 1, lab.b, 2);
-            diskClient.awaitReplies(10);
-            lab.a.reopen();
-            lab.b.reopen();
+            diskClient.awaitMoreReplies(10);
+            lab.a.simulateNodeRestart();
+            lab.b.simulateNodeRestart();
             assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Primary(lab.runRight(2)));
+                    .isEqualTo(new PairRole.Primary(lab.replicaId(2)));
             assertThat(awaitResult(lab.b.hypervisor().replicas().reattach()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Secondary(lab.runRight(1)));
-            diskClient.awaitReplies(10);
+                    .isEqualTo(new PairRole.Secondary(lab.replicaId(1)));
+            diskClient.awaitMoreReplies(10);
             assertThat(
                             awaitResult(
                                     lab.a
                                             .hypervisor()
                                             .pairs()
                                             .sync(
-                                                    lab.runRight(1),
-                                                    lab.runRight(2),
+                                                    lab.replicaId(1),
+                                                    lab.replicaId(2),
                                                     PairAddress.forMirror("127.0.0.1", 1),
                                                     (_, _) -> {})))
                     .isEmpty();
-            assertSameBytes();
+            assertCopiesIdentical();
             lab.replicaProcess(lab.b, 2, Role.STORAGE).destroyForcibly();
             RealPairTest.awaitEvent(lab.b, ReplicaEvent.Exited.class);
             RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            diskClient.awaitReplies(10);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            diskClient.awaitMoreReplies(10);
             assertStandalone();
         }
     }

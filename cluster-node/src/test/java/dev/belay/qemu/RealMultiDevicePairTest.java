@@ -79,7 +79,7 @@ class RealMultiDevicePairTest {
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var secondNicClient = new SequenceCheckingClient(secondNicAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            secondNicClient.awaitReplies(1);
+            secondNicClient.awaitMoreReplies(1);
             assertThat(neighborEntry(secondNicAddress())).contains(SECOND_NIC_MAC);
             makeGuestClockLag();
             awaitCorrectClock();
@@ -91,31 +91,31 @@ class RealMultiDevicePairTest {
                                     .asInt())
                     .isLessThanOrEqualTo(LATENCY_BUDGET_MILLIS);
             awaitReplies(memoryClient, secondNicClient, diskClient);
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             takeOver(lab.b, 2, 1);
             awaitReplies(memoryClient, secondNicClient, diskClient);
             awaitCorrectClock();
             lab.sync(lab.b, 2, lab.a, 3);
             awaitReplies(memoryClient, secondNicClient, diskClient);
-            lab.qemu(lab.b, 2).destroyForcibly();
+            lab.qemuProcess(lab.b, 2).destroyForcibly();
             takeOver(lab.a, 3, 2);
             awaitReplies(memoryClient, secondNicClient, diskClient);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            var storedRecords = lab.recordCount();
+            var storedLines = lab.storedLineCount();
             // The client keeps writing meanwhile.
-            assertThat(storedRecords)
+            assertThat(storedLines)
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
         var qmp = lab.qmp(lab.a, 3);
-        assertThat(qmp.jobs()).isEmpty();
-        assertThat(qmp.nodes().keySet())
+        assertThat(qmp.blockJobs()).isEmpty();
+        assertThat(qmp.blockNodes().keySet())
                 .filteredOn(blockNode -> !blockNode.startsWith("#"))
                 .containsExactlyInAnyOrder("vd0", "vd1", "leg0L.e3", "leg1L.e3");
         awaitResult(
                 lab.a
                         .hypervisor()
                         .replicas()
-                        .stop(lab.runRight(3).vm(), lab.runRight(3).epoch(), StopMode.KILL));
+                        .stop(lab.replicaId(3).vm(), lab.replicaId(3).epoch(), StopMode.KILL));
     }
 
     /** Pauses the guest for a while, which also stops its clock. */
@@ -152,7 +152,7 @@ class RealMultiDevicePairTest {
 
     private static void awaitReplies(SequenceCheckingClient... clients) throws Exception {
         for (var client : clients) {
-            client.awaitReplies(20);
+            client.awaitMoreReplies(20);
         }
     }
 
@@ -161,6 +161,6 @@ class RealMultiDevicePairTest {
         awaitResult(
                 server.hypervisor()
                         .pairs()
-                        .goSolo(lab.runRight(survivorEpoch), lab.runRight(failedEpoch)));
+                        .goSolo(lab.replicaId(survivorEpoch), lab.replicaId(failedEpoch)));
     }
 }

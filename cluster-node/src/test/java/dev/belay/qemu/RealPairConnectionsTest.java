@@ -43,7 +43,7 @@ class RealPairConnectionsTest {
     @SuppressWarnings("NullAway.Init")
     private QemuLab primary;
 
-    private int epoch = 1;
+    private int primaryEpoch = 1;
 
     @BeforeEach
     void openLab() throws IOException {
@@ -61,7 +61,7 @@ class RealPairConnectionsTest {
 
     @Test
     void newConnectionsSurviveRepeatedFailovers() throws Exception {
-        lab.start(primary, epoch);
+        lab.start(primary, primaryEpoch);
         try (var serverSocket =
                 new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
             serverSocket.setSoTimeout(TIMEOUT_MILLIS);
@@ -96,12 +96,12 @@ class RealPairConnectionsTest {
                                 openFromGuest(controlConnection, serverSocket),
                                 openFromGuest(controlConnection, serverSocket));
                 failOver();
-                verifyAllConnections();
+                verifyEchoConnections();
                 assertSurvivedOrReopened(serverSocket, unusedOutbound);
             }
             establishLockstep();
             failOver();
-            verifyAllConnections();
+            verifyEchoConnections();
         }
     }
 
@@ -109,7 +109,7 @@ class RealPairConnectionsTest {
     @Test
     void connectionsOpenedBeforeCheckpointSurviveWithoutSynCookies() throws Exception {
         lab.useSpec(withoutForcedSynCookies(lab.spec()));
-        lab.start(primary, epoch);
+        lab.start(primary, primaryEpoch);
         establishLockstep();
         suspendPeriodicCheckpoints();
         for (var i = 0; i < 3; i++) {
@@ -117,10 +117,10 @@ class RealPairConnectionsTest {
         }
         forceCheckpoint();
         failOver();
-        verifyAllConnections();
+        verifyEchoConnections();
         establishLockstep();
         failOver();
-        verifyAllConnections();
+        verifyEchoConnections();
     }
 
     /**
@@ -129,7 +129,7 @@ class RealPairConnectionsTest {
      */
     @Test
     void connectionOpenedAcrossCheckpointSurvivesOnceGuestReplied() throws Exception {
-        lab.start(primary, epoch);
+        lab.start(primary, primaryEpoch);
         establishLockstep();
         suspendPeriodicCheckpoints();
         var connection = track(connectAcrossCheckpoint());
@@ -141,7 +141,7 @@ class RealPairConnectionsTest {
     /** Opens a connection, and drops the handshake's final ACK until a checkpoint has completed. */
     private IdleEchoConnection connectAcrossCheckpoint() throws IOException {
         var table = "inet " + lab.a.bridge;
-        nft(
+        runNft(
                 "table %s { chain out { type filter hook output priority 0; ip daddr %s tcp flags == ack drop; }; }"
                         .formatted(table, lab.guestAddress()));
         try {
@@ -149,11 +149,11 @@ class RealPairConnectionsTest {
             forceCheckpoint();
             return connection;
         } finally {
-            nft("delete table " + table);
+            runNft("delete table " + table);
         }
     }
 
-    private static void nft(String command) {
+    private static void runNft(String command) {
         var result = Tool.run(Duration.ofMillis(TIMEOUT_MILLIS), List.of("nft", command));
         assertThat(result.status()).as(result.output()).isZero();
     }
@@ -162,7 +162,7 @@ class RealPairConnectionsTest {
         awaitResult(
                 primary.hypervisor()
                         .pairs()
-                        .forceCheckpoint(lab.runRight(epoch), lab.runRight(epoch + 1)));
+                        .forceCheckpoint(lab.replicaId(primaryEpoch), lab.replicaId(primaryEpoch + 1)));
     }
 
     private static VmSpec withoutForcedSynCookies(VmSpec spec) {
@@ -180,7 +180,7 @@ class RealPairConnectionsTest {
         return connection;
     }
 
-    private void verifyAllConnections() throws IOException {
+    private void verifyEchoConnections() throws IOException {
         for (var connection : connections) {
             if (connection.hasNumberedReplies()) {
                 connection.verifyEcho();
@@ -231,7 +231,7 @@ class RealPairConnectionsTest {
     }
 
     private void establishLockstep() {
-        lab.sync(primary, epoch, secondary(), epoch + 1);
+        lab.sync(primary, primaryEpoch, secondary(), primaryEpoch + 1);
     }
 
     /**
@@ -239,13 +239,13 @@ class RealPairConnectionsTest {
      * scheduled.
      */
     private void suspendPeriodicCheckpoints() throws InterruptedException {
-        var initialCount = primary.hypervisor().checkpointCount(lab.runRight(epoch));
-        lab.qmp(primary, epoch)
+        var initialCount = primary.hypervisor().checkpointCount(lab.replicaId(primaryEpoch));
+        lab.qmp(primary, primaryEpoch)
                 .run(
                         "migrate-set-parameters",
                         QmpClient.arguments().put("x-checkpoint-delay", 30_000));
         for (var deadlineNanos = System.nanoTime() + TIMEOUT_MILLIS * 1_000_000L;
-                primary.hypervisor().checkpointCount(lab.runRight(epoch)) == initialCount;
+                primary.hypervisor().checkpointCount(lab.replicaId(primaryEpoch)) == initialCount;
                 Thread.sleep(5)) {
             assertThat(System.nanoTime()).isLessThan(deadlineNanos);
         }
@@ -253,11 +253,11 @@ class RealPairConnectionsTest {
 
     private void failOver() throws Exception {
         var survivor = secondary();
-        lab.qemu(primary, epoch).destroyForcibly();
+        lab.qemuProcess(primary, primaryEpoch).destroyForcibly();
         RealPairTest.awaitEvent(survivor, ReplicaEvent.PeerLost.class);
         awaitResult(
-                survivor.hypervisor().pairs().goSolo(lab.runRight(epoch + 1), lab.runRight(epoch)));
+                survivor.hypervisor().pairs().goSolo(lab.replicaId(primaryEpoch + 1), lab.replicaId(primaryEpoch)));
         primary = survivor;
-        epoch++;
+        primaryEpoch++;
     }
 }

@@ -4,7 +4,7 @@ import static dev.belay.qemu.QemuLab.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.os.Tool;
 import dev.belay.qemu.network.TapNames;
@@ -54,31 +54,31 @@ class RealPairOutputTest {
         lab.useSpec(systemLevelSpec);
         lab.sync(lab.a, 1, lab.b, 2);
         assertIpv6Blocked(lab.a);
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.SYSTEM);
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), ProtectionLevel.SYSTEM);
         assertIpv6Blocked(lab.a);
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), ProtectionLevel.RESTART);
         awaitIpv6Reachable();
 
         // A restarted node has no record of the rules that are installed in the kernel.
-        lab.a.reopen();
+        lab.a.simulateNodeRestart();
         awaitResult(lab.a.hypervisor().replicas().reattach());
-        setLevelAndAwaitFilterRule(lab.a, lab.runRight(1), ProtectionLevel.SYSTEM);
+        setLevelAndAwaitFilterRule(lab.a, lab.replicaId(1), ProtectionLevel.SYSTEM);
         assertIpv6Blocked(lab.a);
-        lab.a.reopen();
+        lab.a.simulateNodeRestart();
         awaitResult(lab.a.hypervisor().replicas().reattach());
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), ProtectionLevel.RESTART);
         awaitIpv6Reachable();
 
         lab.sync(lab.a, 1, lab.b, 3);
         // Simulates a delayed, outdated command.
-        lab.a.hypervisor().pairs().setProtectionLevel(lab.runRight(1), ProtectionLevel.RESTART);
+        lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), ProtectionLevel.RESTART);
         assertIpv6Blocked(lab.a);
-        lab.qemu(lab.a, 1).destroyForcibly();
+        lab.qemuProcess(lab.a, 1).destroyForcibly();
         RealPairTest.awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-        awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
+        awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(1)));
         assertIpv6Blocked(lab.b);
-        lab.b.hypervisor().pairs().setProtectionLevel(lab.runRight(3), ProtectionLevel.RESTART);
+        lab.b.hypervisor().pairs().setProtectionLevel(lab.replicaId(3), ProtectionLevel.RESTART);
         awaitIpv6Reachable();
     }
 
@@ -92,15 +92,15 @@ class RealPairOutputTest {
         lab.start(lab.a, 1);
         assertThat(lab.isReachableOverIpv4(TIMEOUT)).isTrue();
         lab.sync(lab.a, 1, lab.b, 2);
-        lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1));
+        lab.a.hypervisor().pairs().onPeerSilent(lab.replicaId(1));
 
-        lab.a.reopen();
+        lab.a.simulateNodeRestart();
         awaitResult(lab.a.hypervisor().replicas().reattach());
 
         assertThat(RealPairTest.awaitEvent(lab.a, ReplicaEvent.PeerLost.class).reason())
                 .contains("before the node restarted");
         assertThat(lab.isReachableOverIpv4(NO_REPLY_TIMEOUT)).isFalse();
-        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+        awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
         await().atMost(TIMEOUT).until(() -> lab.isReachableOverIpv4(TIMEOUT));
     }
 
@@ -121,17 +121,17 @@ class RealPairOutputTest {
     }
 
     private static void setLevelAndAwaitFilterRule(
-            QemuLab server, RunRight runRight, ProtectionLevel level) throws InterruptedException {
-        server.hypervisor().pairs().setProtectionLevel(runRight, level);
+            QemuLab server, ReplicaId replicaId, ProtectionLevel level) throws InterruptedException {
+        server.hypervisor().pairs().setProtectionLevel(replicaId, level);
         for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
-                !rules(server).contains("ether type != ");
+                !filterRules(server).contains("ether type != ");
                 Thread.sleep(20)) {
             assertThat(System.nanoTime()).isLessThan(deadlineNanos);
         }
     }
 
     private static long droppedPackets(QemuLab server) {
-        return rules(server)
+        return filterRules(server)
                 .lines()
                 .filter(line -> line.contains("ether type != "))
                 .mapToLong(line ->
@@ -139,7 +139,7 @@ class RealPairOutputTest {
                 .sum();
     }
 
-    private static String rules(QemuLab server) {
+    private static String filterRules(QemuLab server) {
         return Tool.run(
                         TIMEOUT,
                         List.of(
@@ -147,7 +147,7 @@ class RealPairOutputTest {
                                 "list",
                                 "table",
                                 "netdev",
-                                TapNames.of(server.settings).table()))
+                                TapNames.of(server.settings).filterTableName()))
                 .output();
     }
 }

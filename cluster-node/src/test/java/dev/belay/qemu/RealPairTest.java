@@ -94,14 +94,14 @@ class RealPairTest {
     /** Asserts that the replica runs alone and that its QEMU has no replication objects left. */
     private void assertStandalone(QemuLab server, int epoch) {
         var qmp = lab.qmp(server, epoch);
-        assertThat(qmp.nodes().keySet())
+        assertThat(qmp.blockNodes().keySet())
                 .filteredOn(blockNode -> !blockNode.startsWith("#"))
-                .containsExactlyInAnyOrder("vd0", "leg0L." + lab.runRight(epoch).epoch());
+                .containsExactlyInAnyOrder("vd0", "leg0L." + lab.replicaId(epoch).epoch());
         assertThat(qmp.chardevs().keySet()).containsExactlyInAnyOrder("qmp0", "serial0");
-        assertThat(qmp.jobs()).isEmpty();
-        assertThat(qmp.status()).isEqualTo("running");
+        assertThat(qmp.blockJobs()).isEmpty();
+        assertThat(qmp.runState()).isEqualTo("running");
         assertThat(server.hypervisor().replicas().runningReplicas())
-                .filteredOn(status -> status.runRight().equals(lab.runRight(epoch)))
+                .filteredOn(status -> status.replicaId().equals(lab.replicaId(epoch)))
                 .allSatisfy(status -> assertThat(status.pairRole()).isEqualTo(new PairRole.Alone()))
                 .hasSize(1);
     }
@@ -118,15 +118,15 @@ class RealPairTest {
         lab.start(lab.a, 1);
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            memoryClient.awaitReplies(20);
-            diskClient.awaitReplies(20);
+            memoryClient.awaitMoreReplies(20);
+            diskClient.awaitMoreReplies(20);
             var startNanos = System.nanoTime();
             var timings = lab.sync(lab.a, 1, lab.b, 2);
             printTiming("prepare and sync", startNanos);
             printTiming("first sync", timings);
-            assertThat(lab.progress).contains("DISKS 100", "MEMORY 100", "LOCKSTEP 100");
-            memoryClient.awaitReplies(50);
-            diskClient.awaitReplies(50);
+            assertThat(lab.progressReports).contains("DISKS 100", "MEMORY 100", "LOCKSTEP 100");
+            memoryClient.awaitMoreReplies(50);
+            diskClient.awaitMoreReplies(50);
             System.out.println(
                     "measured: max latency in ms: "
                             + memoryClient.getAndResetMaxLatencyMillis()
@@ -136,24 +136,24 @@ class RealPairTest {
             // use huge pages.
             Awaitility.await()
                     .atMost(TIMEOUT)
-                    .until(() -> hugePagesMib(lab.qemu(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
+                    .until(() -> hugePagesMib(lab.qemuProcess(lab.b, 2)) > 1.9 * lab.spec().memoryMiB());
 
             startNanos = System.nanoTime();
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             printTiming("primary killed -> PeerLost", startNanos);
             // The secondary has prepared to take over, but stays paused until goSolo is called.
             Awaitility.await()
                     .atMost(TIMEOUT)
-                    .until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
+                    .until(() -> lab.qmp(lab.b, 2).runState().equals("paused"));
             printTiming("primary killed -> secondary ready", startNanos);
             timings =
                     awaitResult(
-                            lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
+                            lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
             printTiming("primary killed -> guest resumed", startNanos);
             printTiming("takeover", timings);
-            memoryClient.awaitReplies(50);
-            diskClient.awaitReplies(50);
+            memoryClient.awaitMoreReplies(50);
+            diskClient.awaitMoreReplies(50);
             System.out.println(
                     "measured: max latency in ms: "
                             + memoryClient.getAndResetMaxLatencyMillis()
@@ -163,24 +163,24 @@ class RealPairTest {
             assertThat(lab.b.hypervisor().inspector().lockstepStatistics()).isEmpty();
 
             printTiming("second sync", lab.sync(lab.b, 2, lab.a, 3));
-            memoryClient.awaitReplies(30);
-            diskClient.awaitReplies(30);
+            memoryClient.awaitMoreReplies(30);
+            diskClient.awaitMoreReplies(30);
             System.out.println(
                     "measured: max latency in ms: "
                             + memoryClient.getAndResetMaxLatencyMillis()
                             + " "
                             + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
-            lab.qemu(lab.a, 3).destroyForcibly();
+            lab.qemuProcess(lab.a, 3).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
             printTiming("secondary killed -> PeerLost", startNanos);
             timings =
                     awaitResult(
-                            lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(3)));
+                            lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(3)));
             printTiming("secondary killed -> guest resumed", startNanos);
             printTiming("goSolo completed", timings);
-            memoryClient.awaitReplies(30);
-            diskClient.awaitReplies(30);
+            memoryClient.awaitMoreReplies(30);
+            diskClient.awaitMoreReplies(30);
             System.out.println(
                     "measured: max latency in ms: "
                             + memoryClient.getAndResetMaxLatencyMillis()
@@ -189,24 +189,24 @@ class RealPairTest {
             assertStandalone(lab.b, 2);
 
             printTiming("third sync", lab.sync(lab.b, 2, lab.a, 4));
-            memoryClient.awaitReplies(30);
-            diskClient.awaitReplies(30);
+            memoryClient.awaitMoreReplies(30);
+            diskClient.awaitMoreReplies(30);
             System.out.println(
                     "measured: max latency in ms: "
                             + memoryClient.getAndResetMaxLatencyMillis()
                             + " "
                             + diskClient.getAndResetMaxLatencyMillis());
             startNanos = System.nanoTime();
-            PairLab.signal(lab.qemu(lab.b, 2), "STOP");
+            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
             printTiming("primary paused -> Hung", startNanos);
             timings =
                     awaitResult(
-                            lab.a.hypervisor().pairs().goSolo(lab.runRight(4), lab.runRight(2)));
+                            lab.a.hypervisor().pairs().goSolo(lab.replicaId(4), lab.replicaId(2)));
             printTiming("primary paused -> guest resumed", startNanos);
             printTiming("takeover", timings);
-            memoryClient.awaitReplies(30);
-            diskClient.awaitReplies(30);
+            memoryClient.awaitMoreReplies(30);
+            diskClient.awaitMoreReplies(30);
             System.out.println(
                     "measured: max latency in ms: "
                             + memoryClient.getAndResetMaxLatencyMillis()
@@ -217,12 +217,12 @@ class RealPairTest {
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
-            memoryClient.awaitReplies(30);
-            var initialCount = diskClient.lastSequenceNumber();
-            var storedRecords = lab.recordCount();
+                            .stop(lab.replicaId(2).vm(), lab.replicaId(2).epoch(), StopMode.KILL));
+            memoryClient.awaitMoreReplies(30);
+            var acknowledgedWrites = diskClient.lastSequenceNumber();
+            var storedLines = lab.storedLineCount();
             // The client keeps writing meanwhile.
-            assertThat(storedRecords).isBetween(initialCount, diskClient.lastSequenceNumber() + 1);
+            assertThat(storedLines).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
@@ -230,7 +230,7 @@ class RealPairTest {
     void vmRunsStandaloneWhenSecondaryDiesDuringSync() throws Exception {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
-            diskClient.awaitReplies(5);
+            diskClient.awaitMoreReplies(5);
             var epoch = 2;
             for (var killPoint :
                     List.of(
@@ -240,26 +240,26 @@ class RealPairTest {
                             Map.entry(SyncStage.MEMORY, 100),
                             Map.entry(SyncStage.LOCKSTEP, 0),
                             Map.entry(SyncStage.LOCKSTEP, 50))) {
-                var secondaryRunRight = lab.runRight(epoch);
+                var secondaryReplicaId = lab.replicaId(epoch);
                 var address =
                         awaitResult(
                                 lab.b
                                         .hypervisor()
                                         .pairs()
                                         .prepareSecondary(
-                                                secondaryRunRight,
-                                                lab.runRight(1),
+                                                secondaryReplicaId,
+                                                lab.replicaId(1),
                                                 PairPurpose.LOCKSTEP,
                                                 lab.spec(),
                                                 DiskHistory.HAS_RUN));
-                var qemu = lab.qemu(lab.b, epoch);
+                var qemu = lab.qemuProcess(lab.b, epoch);
                 var sync =
                         lab.a
                                 .hypervisor()
                                 .pairs()
                                 .sync(
-                                        lab.runRight(1),
-                                        secondaryRunRight,
+                                        lab.replicaId(1),
+                                        secondaryReplicaId,
                                         address,
                                         (stage, percent) -> {
                                             // The first reported percentage may be above 0.
@@ -278,17 +278,17 @@ class RealPairTest {
                         .hasMessageContaining("keeps running standalone");
                 printTiming("failed sync", startNanos);
                 assertStandalone(lab.a, 1);
-                diskClient.awaitReplies(10);
+                diskClient.awaitMoreReplies(10);
                 epoch++;
             }
             System.out.println(
                     "measured: max latency in ms: " + diskClient.getAndResetMaxLatencyMillis());
             lab.sync(lab.a, 1, lab.b, epoch);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             // The primary can also leave lockstep while the secondary is healthy.
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(epoch)));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(epoch)));
             assertStandalone(lab.a, 1);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
         }
         assertThat(lab.a.events).isEmpty();
     }
@@ -301,8 +301,8 @@ class RealPairTest {
                         .hypervisor()
                         .pairs()
                         .prepareSecondary(
-                                lab.runRight(2),
-                                lab.runRight(1),
+                                lab.replicaId(2),
+                                lab.replicaId(1),
                                 PairPurpose.LOCKSTEP,
                                 lab.spec(),
                                 DiskHistory.HAS_RUN));
@@ -310,14 +310,14 @@ class RealPairTest {
                 lab.b
                         .hypervisor()
                         .pairs()
-                        .awaitLockstep(lab.runRight(2), lab.runRight(1))
+                        .awaitSync(lab.replicaId(2), lab.replicaId(1))
                         .toCompletableFuture();
         assertThatThrownBy(() ->
                         awaitResult(
                                 lab.b
                                         .hypervisor()
                                         .pairs()
-                                        .goSolo(lab.runRight(2), lab.runRight(1))))
+                                        .goSolo(lab.replicaId(2), lab.replicaId(1))))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("never in lockstep");
         assertThat(lockstepReached).isNotDone();
@@ -325,13 +325,13 @@ class RealPairTest {
                 lab.b
                         .hypervisor()
                         .replicas()
-                        .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+                        .stop(lab.replicaId(2).vm(), lab.replicaId(2).epoch(), StopMode.KILL));
         assertThatThrownBy(() ->
                         awaitResult(
                                 lab.b
                                         .hypervisor()
                                         .replicas()
-                                        .start(lab.runRight(3), lab.spec(), DiskHistory.HAS_RUN)))
+                                        .start(lab.replicaId(3), lab.spec(), DiskHistory.HAS_RUN)))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("are incomplete");
         assertThat(lockstepReached).isCompletedExceptionally();
@@ -343,23 +343,23 @@ class RealPairTest {
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             var timings = lab.sync(lab.a, 1, lab.b, 2);
             assertThat(timings).isNotEmpty();
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             awaitSecondaryInLockstep();
-            awaitStatistics();
-            lab.a.reopen();
-            lab.b.reopen();
+            awaitCheckpointStatistics();
+            lab.a.simulateNodeRestart();
+            lab.b.simulateNodeRestart();
             assertThat(awaitResult(lab.a.hypervisor().replicas().reattach()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Primary(lab.runRight(2)));
+                    .isEqualTo(new PairRole.Primary(lab.replicaId(2)));
             assertThat(awaitResult(lab.b.hypervisor().replicas().reattach()).getFirst().pairRole())
-                    .isEqualTo(new PairRole.Secondary(lab.runRight(1)));
+                    .isEqualTo(new PairRole.Secondary(lab.replicaId(1)));
             // The restarted node must confirm lockstep, although it was established before the
             // restart.
             awaitSecondaryInLockstep();
-            diskClient.awaitReplies(10);
-            lab.qemu(lab.a, 1).destroyForcibly();
+            diskClient.awaitMoreReplies(10);
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
-            diskClient.awaitReplies(10);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
+            diskClient.awaitMoreReplies(10);
             assertStandalone(lab.b, 2);
         }
     }
@@ -375,8 +375,8 @@ class RealPairTest {
                                     .hypervisor()
                                     .pairs()
                                     .prepareSecondary(
-                                            lab.runRight(2),
-                                            lab.runRight(1),
+                                            lab.replicaId(2),
+                                            lab.replicaId(1),
                                             PairPurpose.LOCKSTEP,
                                             lab.spec(),
                                             DiskHistory.HAS_RUN));
@@ -384,8 +384,8 @@ class RealPairTest {
             oldHypervisor
                     .pairs()
                     .sync(
-                            lab.runRight(1),
-                            lab.runRight(2),
+                            lab.replicaId(1),
+                            lab.replicaId(2),
                             address,
                             (stage, _) -> {
                                 if (stage == SyncStage.MEMORY) {
@@ -397,7 +397,7 @@ class RealPairTest {
                                 }
                             });
             disksCopied.get(60, TimeUnit.SECONDS);
-            lab.a.reopen();
+            lab.a.simulateNodeRestart();
             awaitResult(lab.a.hypervisor().replicas().reattach());
             for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                     !(lab.a.hypervisor().replicas().runningReplicas().getFirst().pairRole()
@@ -406,7 +406,7 @@ class RealPairTest {
                 assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             }
             assertStandalone(lab.a, 1);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             // The secondary cannot be reused, because delayed writes from the old sync may still
             // reach it.
             assertThatThrownBy(() ->
@@ -415,8 +415,8 @@ class RealPairTest {
                                             .hypervisor()
                                             .pairs()
                                             .sync(
-                                                    lab.runRight(1),
-                                                    lab.runRight(2),
+                                                    lab.replicaId(1),
+                                                    lab.replicaId(2),
                                                     address,
                                                     (_, _) -> {})))
                     .hasMessageContaining("already ended");
@@ -429,7 +429,7 @@ class RealPairTest {
         var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8);
         try {
             lab.sync(lab.a, 1, lab.b, 2);
-            diskClient.awaitReplies(20);
+            diskClient.awaitMoreReplies(20);
             awaitSecondaryInLockstep();
             return diskClient;
         } catch (Exception | Error e) {
@@ -442,31 +442,31 @@ class RealPairTest {
     void bothDisksKeepWritesWhenBothReplicasDie() throws Exception {
         long acknowledgedWrites;
         try (var diskClient = startWritingInLockstep()) {
-            PairLab.signal(lab.qemu(lab.b, 2), "STOP");
-            PairLab.signal(lab.qemu(lab.a, 1), "STOP");
+            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
+            PairLab.signal(lab.qemuProcess(lab.a, 1), "STOP");
             acknowledgedWrites = diskClient.lastSequenceNumber();
-            lab.qemu(lab.b, 2).destroyForcibly();
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.b, 2).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
         }
-        assertBothCopiesContain(acknowledgedWrites);
+        assertBothDiskCopiesContain(acknowledgedWrites);
     }
 
     /**
      * Waits for both QEMUs to exit, then boots from each server's disk copy and checks that no
      * acknowledged write is missing.
      */
-    private void assertBothCopiesContain(long acknowledgedWrites) throws Exception {
+    private void assertBothDiskCopiesContain(long acknowledgedWrites) throws Exception {
         awaitEvent(lab.a, ReplicaEvent.Exited.class);
         awaitEvent(lab.b, ReplicaEvent.Exited.class);
         lab.start(lab.b, 3);
-        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         awaitResult(
                 lab.b
                         .hypervisor()
                         .replicas()
-                        .stop(lab.runRight(3).vm(), lab.runRight(3).epoch(), StopMode.KILL));
+                        .stop(lab.replicaId(3).vm(), lab.replicaId(3).epoch(), StopMode.KILL));
         lab.start(lab.a, 4);
-        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
     /**
@@ -489,31 +489,31 @@ class RealPairTest {
         lab.qmp(lab.b, 2).yank(connection -> connection.path("type").asText().equals("migration"));
         awaitEvent(lab.a, ReplicaEvent.PeerLost.class);
         awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-        Awaitility.await().atMost(TIMEOUT).until(() -> lab.qmp(lab.b, 2).status().equals("paused"));
+        Awaitility.await().atMost(TIMEOUT).until(() -> lab.qmp(lab.b, 2).runState().equals("paused"));
     }
 
     @Test
     void primaryCanContinueAfterSecondaryPreparedToTakeOver() throws Exception {
         try (var diskClient = startWritingInLockstep()) {
             disconnectPair();
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
             awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
-            diskClient.awaitReplies(20);
+                            .stop(lab.replicaId(2).vm(), lab.replicaId(2).epoch(), StopMode.KILL));
+            diskClient.awaitMoreReplies(20);
             assertStandalone(lab.a, 1);
 
             lab.sync(lab.a, 1, lab.b, 3);
-            diskClient.awaitReplies(10);
-            awaitResult(lab.b.hypervisor().pairs().awaitLockstep(lab.runRight(3), lab.runRight(1)));
-            lab.qemu(lab.a, 1).destroyForcibly();
+            diskClient.awaitMoreReplies(10);
+            awaitResult(lab.b.hypervisor().pairs().awaitSync(lab.replicaId(3), lab.replicaId(1)));
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
-            diskClient.awaitReplies(10);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(1)));
+            diskClient.awaitMoreReplies(10);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            assertThat(lab.recordCount())
+            assertThat(lab.storedLineCount())
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
@@ -524,10 +524,10 @@ class RealPairTest {
         try (var diskClient = startWritingInLockstep()) {
             disconnectPair();
             acknowledgedWrites = diskClient.lastSequenceNumber();
-            lab.qemu(lab.b, 2).destroyForcibly();
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.b, 2).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
         }
-        assertBothCopiesContain(acknowledgedWrites);
+        assertBothDiskCopiesContain(acknowledgedWrites);
     }
 
     /**
@@ -536,7 +536,7 @@ class RealPairTest {
      * not detect the loss of the primary.
      */
     private ProcessHandle killPrimaryWithStalledSecondaryDisk() throws Exception {
-        PairLab.signal(lab.qemu(lab.a, 1), "STOP");
+        PairLab.signal(lab.qemuProcess(lab.a, 1), "STOP");
         var storageDaemon = lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE);
         var ioStatsFile = Path.of("/proc/" + storageDaemon.pid() + "/io");
         var previousStats = new AtomicReference<>("");
@@ -548,7 +548,7 @@ class RealPairTest {
                     return previousStats.getAndSet(currentStats).equals(currentStats);
                 });
         PairLab.signal(storageDaemon, "STOP");
-        lab.qemu(lab.a, 1).destroyForcibly();
+        lab.qemuProcess(lab.a, 1).destroyForcibly();
         return storageDaemon;
     }
 
@@ -564,11 +564,11 @@ class RealPairTest {
                     .atMost(TIMEOUT)
                     .until(() -> readOverlayMarker().contains("OVERLAID"));
             acknowledgedWrites = diskClient.lastSequenceNumber();
-            lab.qemu(lab.b, 2).destroyForcibly();
+            lab.qemuProcess(lab.b, 2).destroyForcibly();
         }
         awaitEvent(lab.b, ReplicaEvent.Exited.class);
         lab.start(lab.b, 3);
-        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
                 .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
@@ -578,12 +578,12 @@ class RealPairTest {
     void crashRightAfterTakeoverLosesNoWrites() throws Exception {
         long acknowledgedWrites;
         try (var diskClient = startWritingInLockstep()) {
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            var initialCount = diskClient.replyCount();
-            var takeover = lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1));
+            var repliesBefore = diskClient.replyCount();
+            var takeover = lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1));
             for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
-                    diskClient.replyCount() < initialCount + 2;
+                    diskClient.replyCount() < repliesBefore + 2;
                     Thread.sleep(0, 100_000)) {
                 diskClient.assertNoFailure();
                 assertThat(System.nanoTime()).isLessThan(deadlineNanos);
@@ -598,13 +598,13 @@ class RealPairTest {
                                     ? "goSolo completed"
                                     : "goSolo still running"));
             assertThat(markerExists).isFalse();
-            PairLab.signal(lab.qemu(lab.b, 2), "STOP");
+            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
             acknowledgedWrites = diskClient.lastSequenceNumber();
-            lab.qemu(lab.b, 2).destroyForcibly();
+            lab.qemuProcess(lab.b, 2).destroyForcibly();
         }
         awaitEvent(lab.b, ReplicaEvent.Exited.class);
         lab.start(lab.b, 3);
-        assertThat(lab.recordCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
+        assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
         assertThat(lab.b.settings.disksDir().resolve("legs/web").toFile().list())
                 .containsExactlyInAnyOrder("root.raw", "filled.json", "since.json", "flushes");
     }
@@ -618,17 +618,17 @@ class RealPairTest {
         try (var diskClient = startWritingInLockstep()) {
             var storageDaemon = killPrimaryWithStalledSecondaryDisk();
             awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
-            var initialCount = diskClient.replyCount();
+            var repliesBefore = diskClient.replyCount();
             var takeover =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.runRight(2), lab.runRight(1))
+                            .goSolo(lab.replicaId(2), lab.replicaId(1))
                             .toCompletableFuture();
             Thread.sleep(3000);
             assertThat(takeover).isNotDone();
-            assertThat(diskClient.replyCount()).isBetween(initialCount, initialCount + 1);
-            assertThat(niceValue(lab.qemu(lab.b, 2)))
+            assertThat(diskClient.replyCount()).isBetween(repliesBefore, repliesBefore + 1);
+            assertThat(niceValue(lab.qemuProcess(lab.b, 2)))
                     .as("QEMU's priority is raised during the takeover")
                     .isNegative();
             assertThat(niceValue(storageDaemon))
@@ -636,12 +636,12 @@ class RealPairTest {
                     .isNegative();
             PairLab.signal(storageDaemon, "CONT");
             printTiming("takeover on a disk that stalled for 3 s", awaitResult(takeover));
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             assertStandalone(lab.b, 2);
-            assertThat(niceValue(lab.qemu(lab.b, 2))).isZero();
+            assertThat(niceValue(lab.qemuProcess(lab.b, 2))).isZero();
             assertThat(niceValue(storageDaemon)).isZero();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            assertThat(lab.recordCount())
+            assertThat(lab.storedLineCount())
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
@@ -651,29 +651,29 @@ class RealPairTest {
     void retriedTakeoverResumesWhereItFailed() throws Exception {
         try (var diskClient = startWritingInLockstep()) {
             try (var _ = lab.hideBridge()) {
-                lab.qemu(lab.a, 1).destroyForcibly();
+                lab.qemuProcess(lab.a, 1).destroyForcibly();
                 awaitEvent(lab.b, ReplicaEvent.PeerLost.class);
                 var qmp = lab.qmp(lab.b, 2);
                 Awaitility.await()
                         .atMost(TIMEOUT)
                         .until(() ->
-                                PairQmp.areOverlaysMerged(qmp.nodes(), 0)
+                                PairQmp.areOverlaysMerged(qmp.blockNodes(), 0)
                                         && readOverlayMarker().isEmpty());
                 assertThatThrownBy(() ->
                                 awaitResult(
                                         lab.b
                                                 .hypervisor()
                                                 .pairs()
-                                                .goSolo(lab.runRight(2), lab.runRight(1))))
+                                                .goSolo(lab.replicaId(2), lab.replicaId(1))))
                         .hasMessageContaining(lab.a.bridge);
-                assertThat(qmp.status()).isEqualTo("paused");
+                assertThat(qmp.runState()).isEqualTo("paused");
             }
-            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(2), lab.runRight(1)));
-            diskClient.awaitReplies(10);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(2), lab.replicaId(1)));
+            diskClient.awaitMoreReplies(10);
             assertStandalone(lab.b, 2);
             assertThat(readOverlayMarker()).isEmpty();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
-            assertThat(lab.recordCount())
+            assertThat(lab.storedLineCount())
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
@@ -693,19 +693,19 @@ class RealPairTest {
         try (var diskClient = startWritingInLockstep()) {
             assertThat(blockNodesThatIgnoreFlushes())
                     .containsExactlyInAnyOrder("active0-file", "hidden0-file");
-            PairLab.signal(lab.qemu(lab.a, 1), "STOP");
+            PairLab.signal(lab.qemuProcess(lab.a, 1), "STOP");
             lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
-            lab.qemu(lab.a, 1).destroyForcibly();
+            lab.qemuProcess(lab.a, 1).destroyForcibly();
             awaitEvent(lab.b, ReplicaEvent.DiskFailed.class);
             var takeover =
                     lab.b
                             .hypervisor()
                             .pairs()
-                            .goSolo(lab.runRight(2), lab.runRight(1))
+                            .goSolo(lab.replicaId(2), lab.replicaId(1))
                             .toCompletableFuture();
             Awaitility.await()
                     .atMost(TIMEOUT)
-                    .until(() -> lab.qmp(lab.b, 2).status(), status -> !status.equals("paused"));
+                    .until(() -> lab.qmp(lab.b, 2).runState(), status -> !status.equals("paused"));
             assertThat(takeover).isNotDone();
             assertThat(readOverlayMarker()).contains("OVERLAID");
             assertThat(blockNodesThatIgnoreFlushes())
@@ -716,12 +716,12 @@ class RealPairTest {
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+                            .stop(lab.replicaId(2).vm(), lab.replicaId(2).epoch(), StopMode.KILL));
             assertThatThrownBy(() -> awaitResult(takeover))
                     .hasMessageContaining("writes are preserved");
         }
         lab.start(lab.b, 3);
-        assertThat(lab.recordCount()).isGreaterThanOrEqualTo(acknowledgedWrites);
+        assertThat(lab.storedLineCount()).isGreaterThanOrEqualTo(acknowledgedWrites);
     }
 
     private List<String> blockNodesThatIgnoreFlushes() {
@@ -771,7 +771,7 @@ class RealPairTest {
     }
 
     /** Waits until the primary reports checkpoint statistics. */
-    private void awaitStatistics() throws Exception {
+    private void awaitCheckpointStatistics() throws Exception {
         for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                 lab.a.hypervisor().inspector().lockstepStatistics().stream()
                         .noneMatch(statistics ->
@@ -789,43 +789,43 @@ class RealPairTest {
 
     /** Waits for the secondary, which detects lockstep slightly later than the primary. */
     private void awaitSecondaryInLockstep() throws Exception {
-        var runRight = lab.runRight(2);
+        var replicaId = lab.replicaId(2);
         var startNanos = System.nanoTime();
         lab.b
                 .hypervisor()
                 .pairs()
-                .awaitLockstep(runRight, lab.runRight(1))
+                .awaitSync(replicaId, lab.replicaId(1))
                 .toCompletableFuture()
                 .get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         printTiming("secondary confirmed lockstep", startNanos);
-        var files = ReplicaFiles.of(lab.b.settings.runDir(), runRight.vm(), runRight.epoch());
+        var files = ReplicaFiles.of(lab.b.settings.runDir(), replicaId.vm(), replicaId.epoch());
         assertThat(PairState.read(files).orElseThrow().isLockstep()).isTrue();
-        assertThat(new DiskCopyFiles(lab.b.settings).isSyncing(runRight.vm(), runRight.epoch()))
+        assertThat(new DiskCopyFiles(lab.b.settings).isSyncing(replicaId.vm(), replicaId.epoch()))
                 .isFalse();
     }
 
     @Test
-    void primaryBlocksOutputFromMissedHeartbeatsUntilItRunsAlone() throws Exception {
+    void missedHeartbeatsBlockOutputUntilPrimaryRunsAlone() throws Exception {
         lab.start(lab.a, 1);
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7)) {
             lab.sync(lab.a, 1, lab.b, 2);
-            memoryClient.awaitReplies(10);
-            lab.a.hypervisor().pairs().onPeerSilent(lab.runRight(1));
+            memoryClient.awaitMoreReplies(10);
+            lab.a.hypervisor().pairs().onPeerSilent(lab.replicaId(1));
             // Requests that were already in flight may still get replies.
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> {
-                        var initialCount = memoryClient.replyCount();
+                        var repliesBefore = memoryClient.replyCount();
                         Thread.sleep(2000);
-                        return memoryClient.replyCount() == initialCount;
+                        return memoryClient.replyCount() == repliesBefore;
                     });
             // The secondary also leaves lockstep without waiting for the cluster's decision.
-            lab.b.hypervisor().pairs().onPeerSilent(lab.runRight(2));
+            lab.b.hypervisor().pairs().onPeerSilent(lab.replicaId(2));
             Awaitility.await()
                     .atMost(TIMEOUT)
                     .until(() -> lab.qmp(lab.b, 2).migrationStatus().equals("completed"));
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
-            memoryClient.awaitReplies(10);
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
+            memoryClient.awaitMoreReplies(10);
         }
     }
 
@@ -835,27 +835,27 @@ class RealPairTest {
         try (var memoryClient = new SequenceCheckingClient(lab.guestAddress(), 7);
                 var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             lab.sync(lab.a, 1, lab.b, 2);
-            memoryClient.awaitReplies(10);
-            diskClient.awaitReplies(10);
+            memoryClient.awaitMoreReplies(10);
+            diskClient.awaitMoreReplies(10);
             awaitSecondaryInLockstep();
             var startNanos = System.nanoTime();
-            PairLab.signal(lab.qemu(lab.b, 2), "STOP");
+            PairLab.signal(lab.qemuProcess(lab.b, 2), "STOP");
             awaitEvent(lab.b, ReplicaEvent.Hung.class);
             printTiming("secondary paused -> Hung", startNanos);
             var timings =
                     awaitResult(
-                            lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+                            lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
             printTiming("goSolo with a hung secondary", timings);
-            memoryClient.awaitReplies(10);
-            diskClient.awaitReplies(10);
+            memoryClient.awaitMoreReplies(10);
+            diskClient.awaitMoreReplies(10);
             assertStandalone(lab.a, 1);
             awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
+                            .stop(lab.replicaId(2).vm(), lab.replicaId(2).epoch(), StopMode.KILL));
             lab.sync(lab.a, 1, lab.b, 3);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
         }
     }
 
@@ -864,23 +864,23 @@ class RealPairTest {
         lab.start(lab.a, 1);
         try (var diskClient = new SequenceCheckingClient(lab.guestAddress(), 8)) {
             lab.sync(lab.a, 1, lab.b, 2);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             awaitSecondaryInLockstep();
             lab.replicaProcess(lab.b, 2, ReplicaFiles.Role.STORAGE).destroyForcibly();
             assertThat(awaitEvent(lab.b, ReplicaEvent.DiskFailed.class).disk()).isEqualTo("root");
-            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.runRight(1), lab.runRight(2)));
+            awaitResult(lab.a.hypervisor().pairs().goSolo(lab.replicaId(1), lab.replicaId(2)));
             awaitResult(
                     lab.b
                             .hypervisor()
                             .replicas()
-                            .stop(lab.runRight(2).vm(), lab.runRight(2).epoch(), StopMode.KILL));
-            diskClient.awaitReplies(10);
+                            .stop(lab.replicaId(2).vm(), lab.replicaId(2).epoch(), StopMode.KILL));
+            diskClient.awaitMoreReplies(10);
             lab.sync(lab.a, 1, lab.b, 3);
-            diskClient.awaitReplies(10);
+            diskClient.awaitMoreReplies(10);
             lab.replicaProcess(lab.a, 1, ReplicaFiles.Role.STORAGE).destroyForcibly();
             assertThat(awaitEvent(lab.a, ReplicaEvent.DiskFailed.class).disk()).isEqualTo("root");
-            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.runRight(3), lab.runRight(1)));
-            diskClient.awaitReplies(10);
+            awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(1)));
+            diskClient.awaitMoreReplies(10);
             assertStandalone(lab.b, 3);
         }
     }
@@ -895,7 +895,7 @@ class RealPairTest {
         lab.sync(lab.a, 1, lab.b, 2);
         awaitSecondaryInLockstep();
         DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 2);
-        DiskFaultInjector.read(lab.qmp(lab.a, 1), 0, 2);
+        DiskFaultInjector.readSector(lab.qmp(lab.a, 1), 0, 2);
         assertThat(lab.a.events).noneMatch(ReplicaEvent.PeerLost.class::isInstance);
     }
 
@@ -910,7 +910,7 @@ class RealPairTest {
             assertThat(ReplicaCleaner.findProcessesUsing(server.settings.runDir())).isEmpty();
             assertThat(Taps.devicesWithPrefix(TapNames.of(server.settings).prefix())).isEmpty();
             assertThat(Tool.run(TIMEOUT, List.of("nft", "list", "tables")).output())
-                    .doesNotContain(TapNames.of(server.settings).table());
+                    .doesNotContain(TapNames.of(server.settings).filterTableName());
             assertThat(server.settings.disksDir().resolve("legs/web").toFile().list())
                     .contains("root.raw")
                     .isSubsetOf("root.raw", "filled.json", "base.json", "since.json", "flushes");

@@ -10,7 +10,7 @@ import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.host.PairSettingsBuilder;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.ReplicaCleaner;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,16 +72,16 @@ class RealPowerCutTest {
 
     private void startPair(PairPurpose purpose, boolean fastPath) throws Exception {
         lab.useDataDisk(PairLab.disk("data").withSizeMiB(DATA_MIB).withFastPath(fastPath), purpose);
-        boot();
+        startGuestAndWriters();
         lab.establishPair(primary, primaryEpoch, peer(), peerEpoch);
     }
 
-    private void boot() throws Exception {
+    private void startGuestAndWriters() throws Exception {
         lab.start(primary, primaryEpoch);
         lab.startWriters(DATA_MIB * 256 / 8);
     }
 
-    private void cutPower(QemuLab server, int epoch) throws IOException {
+    private void powerCycle(QemuLab server, int epoch) throws IOException {
         lab.awaitWrites(primary, primaryEpoch, 50 + random.nextInt(600));
         var drive = new SimulatedDrive(server);
         // Kill the processes first, so that none of them reacts to the disk failure.
@@ -105,7 +105,7 @@ class RealPowerCutTest {
         awaitResult(
                 primary.hypervisor()
                         .pairs()
-                        .goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
+                        .goSolo(lab.replicaId(primaryEpoch), lab.replicaId(peerEpoch)));
         assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
                 .contains("KiB that had changed");
     }
@@ -128,7 +128,7 @@ class RealPowerCutTest {
             PairPurpose purpose, boolean fastPath, int powerCuts) throws Exception {
         startPair(purpose, fastPath);
         for (int cut = 1; cut <= powerCuts * REPETITIONS; cut++) {
-            cutPower(peer(), peerEpoch);
+            powerCycle(peer(), peerEpoch);
             resyncPeer();
             assertThat(areCopiesIdentical()).as("after cut %d", cut).isTrue();
         }
@@ -137,10 +137,10 @@ class RealPowerCutTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
-    void comparesDisksAfterPrimaryLosesPower(boolean fastPath) throws Exception {
+    void resyncComparesWholeDisksAfterPrimaryLosesPower(boolean fastPath) throws Exception {
         startPair(PairPurpose.MIRROR, fastPath);
         for (int cut = 1; cut <= REPETITIONS; cut++) {
-            cutPower(primary, primaryEpoch);
+            powerCycle(primary, primaryEpoch);
             primary = peer();
             primaryEpoch = ++peerEpoch;
             lab.start(primary, primaryEpoch);
@@ -160,7 +160,7 @@ class RealPowerCutTest {
 
     @ParameterizedTest
     @EnumSource(names = {"MIRROR", "LOCKSTEP"})
-    void comparesDisksAfterPeerStorageIsRolledBack(PairPurpose purpose) throws Exception {
+    void resyncComparesWholeDisksAfterPeerStorageIsRolledBack(PairPurpose purpose) throws Exception {
         startPair(purpose, false);
         var snapshot = new HashMap<Path, byte[]>();
         for (var name : List.of("flushes", "data.raw")) {
@@ -173,7 +173,7 @@ class RealPowerCutTest {
             await().atMost(Duration.ofMinutes(1))
                     .until(() -> !Arrays.equals(previous, Files.readAllBytes(flushCounterFile)));
         }
-        cutPower(peer(), peerEpoch);
+        powerCycle(peer(), peerEpoch);
         // Overwrite in place, because restoring a snapshot also keeps the inodes.
         for (var file : snapshot.entrySet()) {
             Files.write(
@@ -186,7 +186,7 @@ class RealPowerCutTest {
         awaitResult(
                 primary.hypervisor()
                         .pairs()
-                        .goSolo(lab.runRight(primaryEpoch), lab.runRight(peerEpoch)));
+                        .goSolo(lab.replicaId(primaryEpoch), lab.replicaId(peerEpoch)));
         assertThat(lab.establishPair(primary, primaryEpoch, peer(), ++peerEpoch))
                 .startsWith("compared the disks");
         assertThat(areCopiesIdentical()).isTrue();
@@ -202,7 +202,7 @@ class RealPowerCutTest {
         int powerCuts = 0;
         while (areCopiesIdentical()) {
             assertThat(++powerCuts).as("cuts until the copies differ").isLessThan(30);
-            cutPower(peer(), peerEpoch);
+            powerCycle(peer(), peerEpoch);
             var qmp = lab.qmp(primary, primaryEpoch);
             qmp.bitmaps(mirroringBlockNode())
                     .forEach(name ->
@@ -227,7 +227,7 @@ class RealPowerCutTest {
                 QmpClient.arguments().put("node", mirroringBlockNode()).put("name", "recent1"));
         await().atMost(Duration.ofMinutes(1))
                 .until(() -> qmp.bitmaps(mirroringBlockNode()).size() == 2);
-        cutPower(peer(), peerEpoch);
+        powerCycle(peer(), peerEpoch);
         resyncPeer();
         assertThat(areCopiesIdentical()).isTrue();
     }
@@ -279,6 +279,6 @@ class RealPowerCutTest {
     }
 
     private String mirroringBlockNode() {
-        return PairCommand.quorumNodeName(1, lab.runRight(peerEpoch).epoch());
+        return PairQemuArguments.quorumNodeName(1, lab.replicaId(peerEpoch).epoch());
     }
 }

@@ -69,7 +69,7 @@ class RealQemuTest {
         lab.close();
     }
 
-    private void useLease(Duration lease) throws IOException {
+    private void reopenLabWithLease(Duration lease) throws IOException {
         lab.close();
         lab = new QemuLab(lease);
     }
@@ -79,14 +79,14 @@ class RealQemuTest {
     }
 
     private ProcessHandle qemu(String vm, int epoch) throws IOException {
-        return process(vm, epoch, ReplicaFiles.Role.QEMU, false);
+        return processOrWatchdog(vm, epoch, ReplicaFiles.Role.QEMU, false);
     }
 
-    private ProcessHandle process(
+    private ProcessHandle processOrWatchdog(
             String vm, int epoch, ReplicaFiles.Role role, boolean selectWatchdog)
             throws IOException {
-        var runRight = lab.runRight(vm, epoch);
-        var files = ReplicaFiles.of(lab.settings.runDir(), runRight.vm(), runRight.epoch());
+        var replicaId = lab.replicaId(vm, epoch);
+        var files = ReplicaFiles.of(lab.settings.runDir(), replicaId.vm(), replicaId.epoch());
         var manifest = Manifest.read(files.manifest()).orElseThrow();
         var watchedProcess =
                 (role == ReplicaFiles.Role.QEMU ? manifest.qemu() : manifest.storage())
@@ -104,7 +104,7 @@ class RealQemuTest {
                         hypervisor()
                                 .replicas()
                                 .start(
-                                        lab.runRight(vm, 1),
+                                        lab.replicaId(vm, 1),
                                         lab.spec(vm, 1, List.of(disks)),
                                         DiskHistory.NONE));
         printElapsed("start() to running", startNanos);
@@ -127,8 +127,8 @@ class RealQemuTest {
         var serialLog =
                 ReplicaFiles.of(
                                 lab.settings.runDir(),
-                                lab.runRight("web", 1).vm(),
-                                lab.runRight("web", 1).epoch())
+                                lab.replicaId("web", 1).vm(),
+                                lab.replicaId("web", 1).epoch())
                         .serialLog();
         var procDir = Path.of("/proc/" + qemu("web", 1).pid());
         try (var descriptors = Files.list(procDir.resolve("fd"))) {
@@ -155,12 +155,12 @@ class RealQemuTest {
     }
 
     @Test
-    void serverHasNoProblems() {
-        assertThat(hypervisor().inspector().problems()).isEmpty();
+    void installationHasNoProblems() {
+        assertThat(hypervisor().inspector().installationProblems()).isEmpty();
     }
 
     @Test
-    void killedQemuIsReportedAndNextEpochStarts() throws Exception {
+    void killedQemuIsReportedAndVmCanRestart() throws Exception {
         startGuest("web", EMPTY_DISK);
         assertThat(hypervisor().replicas().runningReplicas()).hasSize(1);
         var startNanos = System.nanoTime();
@@ -170,13 +170,13 @@ class RealQemuTest {
         assertThat(event)
                 .isEqualTo(
                         new ReplicaEvent.Exited(
-                                lab.runRight("web", 1), Cause.DIED, "QEMU: killed by signal 9"));
+                                lab.replicaId("web", 1), Cause.DIED, "QEMU: killed by signal 9"));
         startNanos = System.nanoTime();
         awaitResult(
                 hypervisor()
                         .replicas()
                         .start(
-                                lab.runRight("web", 2),
+                                lab.replicaId("web", 2),
                                 lab.spec("web", 1, List.of(EMPTY_DISK)),
                                 DiskHistory.NONE));
         printElapsed("start() of the next epoch", startNanos);
@@ -186,8 +186,8 @@ class RealQemuTest {
                 hypervisor()
                         .replicas()
                         .stop(
-                                lab.runRight("web", 2).vm(),
-                                lab.runRight("web", 2).epoch(),
+                                lab.replicaId("web", 2).vm(),
+                                lab.replicaId("web", 2).epoch(),
                                 StopMode.KILL));
         printElapsed("stop(KILL)", startNanos);
         assertThat(lab.nextEvent(TIMEOUT)).hasFieldOrPropertyWithValue("cause", Cause.DIED);
@@ -198,14 +198,14 @@ class RealQemuTest {
 
     @Test
     @Tag("smoke")
-    void newerEpochKillsOlderEpochAndBlocksItsRestart() throws Exception {
+    void startAtNewEpochKillsOldQemuAndRejectsOldEpoch() throws Exception {
         startGuest("web");
         var oldQemu = qemu("web", 1);
         awaitResult(
                 hypervisor()
                         .replicas()
                         .start(
-                                lab.runRight("web", 2),
+                                lab.replicaId("web", 2),
                                 lab.spec("web", 1, List.of()),
                                 DiskHistory.NONE));
         assertThat(oldQemu.isAlive()).isFalse();
@@ -214,7 +214,7 @@ class RealQemuTest {
                                 hypervisor()
                                         .replicas()
                                         .start(
-                                                lab.runRight("web", 1),
+                                                lab.replicaId("web", 1),
                                                 lab.spec("web", 1, List.of()),
                                                 DiskHistory.NONE)))
                 .isInstanceOf(HypervisorException.class)
@@ -224,18 +224,18 @@ class RealQemuTest {
 
     @Test
     void guestPausesOnLeaseExpiryAndResumesOnRenewal() throws Exception {
-        useLease(SHORT_LEASE);
+        reopenLabWithLease(SHORT_LEASE);
         startGuest("web", EMPTY_DISK);
         var bootId = lab.bootId(1);
         var statFile = Path.of("/proc/%d/stat".formatted(qemu("web", 1).pid()));
-        lab.stopRenewing();
+        lab.stopRenewingLease();
         await().atMost(TIMEOUT).until(() -> Files.readString(statFile).contains(") T "));
-        assertThat(hypervisor().pairs().isPaused(lab.runRight("web", 1))).isTrue();
+        assertThat(hypervisor().pairs().isPaused(lab.replicaId("web", 1))).isTrue();
 
-        lab.resumeRenewing();
+        lab.resumeRenewingLease();
         lab.awaitEcho(1);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
-        assertThat(hypervisor().pairs().isPaused(lab.runRight("web", 1))).isFalse();
+        assertThat(hypervisor().pairs().isPaused(lab.replicaId("web", 1))).isFalse();
         assertThat(lab.events).isEmpty();
     }
 
@@ -245,17 +245,17 @@ class RealQemuTest {
      */
     @Test
     void guestWaitsForNextLeaseAfterServerPause() throws Exception {
-        useLease(TIMEOUT.multipliedBy(3));
+        reopenLabWithLease(TIMEOUT.multipliedBy(3));
         startGuest("web", EMPTY_DISK);
         var bootId = lab.bootId(1);
         var statFile = Path.of("/proc/%d/stat".formatted(qemu("web", 1).pid()));
-        lab.stopRenewing();
+        lab.stopRenewingLease();
         hypervisor().replicas().pauseAll();
         // The lease is much longer than this timeout, so lease expiry cannot be the cause of the
         // pause.
         await().atMost(TIMEOUT).until(() -> Files.readString(statFile).contains(") T "));
 
-        lab.resumeRenewing();
+        lab.resumeRenewingLease();
         lab.awaitEcho(1);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
     }
@@ -267,7 +267,7 @@ class RealQemuTest {
         startGuest(
                 "web",
                 new DiskSpec("data", DiskKind.SHARED, Optional.of(image.toString()), "raw", 0));
-        lab.stopRenewing();
+        lab.stopRenewingLease();
         var startNanos = System.nanoTime();
         var event = lab.nextEvent(TIMEOUT);
         // The storage daemon has the same lease and may exit first.
@@ -283,15 +283,15 @@ class RealQemuTest {
     @Tag("smoke")
     void startFailsWithoutLease() throws IOException {
         var lease = Duration.ofSeconds(1);
-        useLease(lease);
-        lab.stopRenewing();
+        reopenLabWithLease(lease);
+        lab.stopRenewingLease();
         Await.sleepMillis(lease.toMillis() + 200);
         assertThatThrownBy(() ->
                         awaitResult(
                                 hypervisor()
                                         .replicas()
                                         .start(
-                                                lab.runRight("web", 1),
+                                                lab.replicaId("web", 1),
                                                 lab.spec("web", 1, List.of()),
                                                 DiskHistory.NONE)))
                 .isInstanceOf(HypervisorException.class)
@@ -301,32 +301,32 @@ class RealQemuTest {
 
     @Test
     void packetFilterBlocksOutputOnLeaseExpiryEvenIfWatchdogHangs() throws Exception {
-        useLease(SHORT_LEASE);
+        reopenLabWithLease(SHORT_LEASE);
         startGuest("web");
-        signal(process("web", 1, ReplicaFiles.Role.QEMU, true), "STOP");
-        lab.stopRenewing();
+        signal(processOrWatchdog("web", 1, ReplicaFiles.Role.QEMU, true), "STOP");
+        lab.stopRenewingLease();
         Thread.sleep(SHORT_LEASE.toMillis() + 300);
         assertThat(qemu("web", 1).isAlive()).isTrue();
         assertThatThrownBy(() -> lab.request(1, 7, "hello", Duration.ofSeconds(2)))
                 .isInstanceOf(IOException.class);
         // The guest replies again after a renewal, which shows that only the packet filter had
         // blocked it.
-        lab.resumeRenewing();
+        lab.resumeRenewingLease();
         assertThat(lab.awaitEcho(1)).contains("hello");
     }
 
     @Test
     void restartedNodeReattachesRunningGuest() throws Exception {
-        useLease(SHORT_LEASE);
+        reopenLabWithLease(SHORT_LEASE);
         startGuest("web", EMPTY_DISK);
         var bootId = lab.bootId(1);
-        lab.reopen();
+        lab.simulateNodeRestart();
         var startNanos = System.nanoTime();
         var statuses = awaitResult(hypervisor().replicas().reattach());
         printElapsed("reattach()", startNanos);
         assertThat(statuses).hasSize(1);
         assertThat(statuses.getFirst().running()).isTrue();
-        assertThat(statuses.getFirst().runRight()).isEqualTo(lab.runRight("web", 1));
+        assertThat(statuses.getFirst().replicaId()).isEqualTo(lab.replicaId("web", 1));
         // Wait longer than the lease, to show that the restarted node renews it.
         Thread.sleep(SHORT_LEASE.toMillis() + 500);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
@@ -340,24 +340,24 @@ class RealQemuTest {
      */
     @Test
     void restartedNodeReattachesPausedGuestWithoutDiskFailure() throws Exception {
-        useLease(SHORT_LEASE);
+        reopenLabWithLease(SHORT_LEASE);
         startGuest("web", EMPTY_DISK);
         var bootId = lab.bootId(1);
         var daemonProcDir =
-                Path.of("/proc", "" + process("web", 1, ReplicaFiles.Role.STORAGE, false).pid());
-        lab.stopRenewing();
+                Path.of("/proc", "" + processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false).pid());
+        lab.stopRenewingLease();
         await().atMost(TIMEOUT)
                 .until(() -> Files.readString(daemonProcDir.resolve("stat")).contains(") T "));
 
-        lab.reopen();
+        lab.simulateNodeRestart();
         assertThat(awaitResult(hypervisor().replicas().reattach())).hasSize(1);
-        lab.resumeRenewing();
+        lab.resumeRenewingLease();
 
         lab.awaitEcho(1);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
         assertThat(lab.events).isEmpty();
         // Check that the restarted node also monitors the storage daemon.
-        process("web", 1, ReplicaFiles.Role.STORAGE, false).destroyForcibly();
+        processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false).destroyForcibly();
         assertThat(lab.nextEvent(TIMEOUT)).isInstanceOf(ReplicaEvent.DiskFailed.class);
     }
 
@@ -372,7 +372,7 @@ class RealQemuTest {
                 .until(() -> !Arrays.equals(Files.readAllBytes(files.manifest()), runningManifest));
         // Simulate a node that died before it recorded the exit.
         Files.write(files.manifest(), runningManifest);
-        lab.reopen();
+        lab.simulateNodeRestart();
         var statuses = awaitResult(hypervisor().replicas().reattach());
         assertThat(statuses).hasSize(1);
         assertThat(statuses.getFirst().running()).isFalse();
@@ -383,31 +383,31 @@ class RealQemuTest {
     @Test
     void guestPowersOffOnShutdownRequest() throws Exception {
         startGuest("web", EMPTY_DISK);
-        var runRight = lab.runRight("web", 1);
+        var replicaId = lab.replicaId("web", 1);
         var startNanos = System.nanoTime();
         awaitResult(
-                hypervisor().replicas().stop(runRight.vm(), runRight.epoch(), StopMode.SHUTDOWN));
+                hypervisor().replicas().stop(replicaId.vm(), replicaId.epoch(), StopMode.SHUTDOWN));
         printElapsed("stop(SHUTDOWN)", startNanos);
         assertThat(lab.nextEvent(TIMEOUT))
                 .isEqualTo(
                         new ReplicaEvent.Exited(
-                                runRight, Cause.POWERED_OFF, "the guest powered off"));
+                                replicaId, Cause.POWERED_OFF, "the guest powered off"));
         assertThat(lab.events).isEmpty();
     }
 
     @Test
     void guestPanicIsReported() throws Exception {
         startGuest("web");
-        var qmp = Objects.requireNonNull(hypervisor().qmp(lab.runRight("web", 1)));
+        var qmp = Objects.requireNonNull(hypervisor().qmp(lab.replicaId("web", 1)));
         awaitResult(qmp.execute("inject-nmi", TIMEOUT));
         assertThat(lab.nextEvent(TIMEOUT))
-                .isEqualTo(new ReplicaEvent.Panicked(lab.runRight("web", 1)));
+                .isEqualTo(new ReplicaEvent.Panicked(lab.replicaId("web", 1)));
     }
 
     @Test
     void deadStorageDaemonIsReportedAsDiskFailure() throws Exception {
         startGuest("web", EMPTY_DISK);
-        process("web", 1, ReplicaFiles.Role.STORAGE, false).destroyForcibly();
+        processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false).destroyForcibly();
         var event = lab.nextEvent(TIMEOUT);
         assertThat(event).isInstanceOf(ReplicaEvent.DiskFailed.class);
         assertThat(((ReplicaEvent.DiskFailed) event).disk()).isEqualTo("data");
@@ -416,11 +416,11 @@ class RealQemuTest {
     @Test
     void restartedNodeDetectsDeadStorageDaemon() throws Exception {
         startGuest("web", EMPTY_DISK);
-        var daemon = process("web", 1, ReplicaFiles.Role.STORAGE, false);
+        var daemon = processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false);
         hypervisor().close();
         daemon.destroyForcibly();
         daemon.onExit().join();
-        lab.reopen();
+        lab.simulateNodeRestart();
         awaitResult(hypervisor().replicas().reattach());
         assertThat(lab.nextEvent(TIMEOUT)).isInstanceOf(ReplicaEvent.DiskFailed.class);
     }
@@ -435,7 +435,7 @@ class RealQemuTest {
                     hypervisor()
                             .replicas()
                             .start(
-                                    lab.runRight("web", 1),
+                                    lab.replicaId("web", 1),
                                     lab.spec("web", 1, List.of(disk)),
                                     DiskHistory.NONE));
             var conflictingStart =
@@ -443,7 +443,7 @@ class RealQemuTest {
                             .hypervisor()
                             .replicas()
                             .start(
-                                    otherServer.runRight("web", 2),
+                                    otherServer.replicaId("web", 2),
                                     otherServer.spec("web", 2, List.of(disk)),
                                     DiskHistory.NONE);
             assertThatThrownBy(() -> awaitResult(conflictingStart))
@@ -454,15 +454,15 @@ class RealQemuTest {
                     hypervisor()
                             .replicas()
                             .stop(
-                                    lab.runRight("web", 1).vm(),
-                                    lab.runRight("web", 1).epoch(),
+                                    lab.replicaId("web", 1).vm(),
+                                    lab.replicaId("web", 1).epoch(),
                                     StopMode.KILL));
             awaitResult(
                     otherServer
                             .hypervisor()
                             .replicas()
                             .start(
-                                    otherServer.runRight("web", 3),
+                                    otherServer.replicaId("web", 3),
                                     otherServer.spec("web", 2, List.of(disk)),
                                     DiskHistory.NONE));
         }
@@ -478,7 +478,7 @@ class RealQemuTest {
                 hypervisor()
                         .replicas()
                         .start(
-                                lab.runRight("db", 1),
+                                lab.replicaId("db", 1),
                                 lab.spec("db", 2, List.of(disk)),
                                 DiskHistory.NONE));
 
@@ -487,7 +487,7 @@ class RealQemuTest {
                 hypervisor()
                         .replicas()
                         .start(
-                                lab.runRight("shop", 1),
+                                lab.replicaId("shop", 1),
                                 lab.spec("shop", 3, List.of(writableDisk)),
                                 DiskHistory.NONE);
         assertThatThrownBy(() -> awaitResult(conflictingStart))
@@ -505,7 +505,7 @@ class RealQemuTest {
                     hypervisor()
                             .replicas()
                             .start(
-                                    lab.runRight("web", 1),
+                                    lab.replicaId("web", 1),
                                     lab.spec("web", 1, List.of(disk)),
                                     DiskHistory.NONE));
             var pendingStart =
@@ -513,7 +513,7 @@ class RealQemuTest {
                             .hypervisor()
                             .replicas()
                             .start(
-                                    otherServer.runRight("web", 2),
+                                    otherServer.replicaId("web", 2),
                                     otherServer.spec("web", 2, List.of(disk)),
                                     DiskHistory.HAS_RUN)
                             .toCompletableFuture();
@@ -526,8 +526,8 @@ class RealQemuTest {
                     hypervisor()
                             .replicas()
                             .stop(
-                                    lab.runRight("web", 1).vm(),
-                                    lab.runRight("web", 1).epoch(),
+                                    lab.replicaId("web", 1).vm(),
+                                    lab.replicaId("web", 1).epoch(),
                                     StopMode.KILL));
 
             assertThat(awaitResult(pendingStart).running()).isTrue();
@@ -554,7 +554,7 @@ class RealQemuTest {
         assertThat(Taps.devicesWithPrefix(TapNames.of(lab.settings).prefix())).isEmpty();
         assertThat(Files.list(overlayDirectory)).containsExactly(unrelatedFile);
         var tables = Tool.run(TIMEOUT, List.of("nft", "list", "tables"));
-        assertThat(tables.output()).doesNotContain(TapNames.of(lab.settings).table());
+        assertThat(tables.output()).doesNotContain(TapNames.of(lab.settings).filterTableName());
     }
 
     @Test
@@ -569,7 +569,7 @@ class RealQemuTest {
                                 .replicas()
                                 .extendDeadline(
                                         QemuLab.INCARNATION,
-                                        BootClock.nanos() + QemuLab.LEASE.toNanos());
+                                        BootClock.nanos() + QemuLab.DEFAULT_LEASE_DURATION.toNanos());
                     }
                     printElapsed("100 × extendDeadline()", startNanos);
                     return System.nanoTime() - startNanos < 500_000_000;

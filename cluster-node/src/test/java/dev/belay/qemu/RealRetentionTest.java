@@ -50,42 +50,42 @@ class RealRetentionTest {
     }
 
     @Test
-    void canceledBackupCountsAsRunningUntilPruningEnds(@TempDir Path dir) throws Exception {
+    void canceledJobCountsAsRunningUntilPruningEnds(@TempDir Path dir) throws Exception {
         var backupContext = TestBackups.context("a", "1", "daily");
-        new TestBackups(dir).save("web-1", backupContext, 1);
+        new TestBackups(dir).saveAndPrune("web-1", backupContext, 1);
         var log = (Logger) LoggerFactory.getLogger(BackupWriter.class);
         var blockingAppender = new BlockingAppender();
         blockingAppender.start();
         log.setLevel(Level.INFO);
         log.addAppender(blockingAppender);
         try (var lab = new QemuLab(0)) {
-            var runRight = lab.runRight("web", 1);
+            var replicaId = lab.replicaId("web", 1);
             var inspector = lab.hypervisor().inspector();
             awaitResult(
                     lab.hypervisor()
                             .replicas()
-                            .start(runRight, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
+                            .start(replicaId, lab.spec("web", 1, List.of(DISK)), DiskHistory.NONE));
             var parameters =
                     new BackupParameters(
                             dir.resolve("web-2").toString(), TestBackups.SPEC, 1, Set.of());
-            var backup =
+            var job =
                     awaitResult(
                             inspector.backUp(
                                     new BackupJob(
                                             parameters,
-                                            new BackupJob.InUse(runRight),
+                                            new BackupJob.DisksInUse(replicaId),
                                             Optional.of(backupContext))));
 
             blockingAppender.removalLogged.get();
-            assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("while pruning").isTrue();
-            backup.close();
-            assertThat(inspector.hasRunningDiskJob(runRight.vm())).as("after canceling").isTrue();
+            assertThat(inspector.hasRunningDiskJob(replicaId.vm())).as("while pruning").isTrue();
+            job.close();
+            assertThat(inspector.hasRunningDiskJob(replicaId.vm())).as("after canceling").isTrue();
 
             blockingAppender.mayProceed.complete(null);
-            while (inspector.hasRunningDiskJob(runRight.vm())) {
+            while (inspector.hasRunningDiskJob(replicaId.vm())) {
                 Thread.sleep(10);
             }
-            assertThat(new TestBackups(dir).names()).containsExactly("web-2");
+            assertThat(new TestBackups(dir).backupNames()).containsExactly("web-2");
         } finally {
             blockingAppender.mayProceed.complete(null);
             log.detachAppender(blockingAppender);

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.VmInput.Cause;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -38,23 +38,23 @@ class ReplicaReattacherTest {
     private Path dir;
 
     private QemuSettings settings() {
-        return TestSettings.in(dir)
+        return TestSettings.builderIn(dir)
                 .killBudget(Duration.ofMillis(100))
                 .timeout(Duration.ofSeconds(5))
                 .build();
     }
 
-    private static RunRight runRight(String vm) {
-        return new RunRight(
+    private static ReplicaId replicaId(String vm) {
+        return new ReplicaId(
                 new VmName(vm), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
     }
 
     private void simulateInterruptedStart(String vm, List<Path> overlays) throws IOException {
-        var runRight = runRight(vm);
-        var spec = VmSpec.of(runRight.vm(), 64).withPriority(1);
-        var files = ReplicaFiles.of(settings().runDir(), runRight.vm(), runRight.epoch());
+        var replicaId = replicaId(vm);
+        var spec = VmSpec.of(replicaId.vm(), 64).withPriority(1);
+        var files = ReplicaFiles.of(settings().runDir(), replicaId.vm(), replicaId.epoch());
         Files.createDirectories(files.dir());
-        Manifest.starting(runRight, spec, List.of(), overlays).write(files.manifest());
+        Manifest.starting(replicaId, spec, List.of(), overlays).write(files.manifest());
     }
 
     @Test
@@ -62,29 +62,29 @@ class ReplicaReattacherTest {
         var manifest =
                 ReplicaFiles.of(settings().runDir(), new VmName("bad"), new Epoch(1)).manifest();
         simulateInterruptedStart("bad", List.of());
-        var obstacle = Files.createDirectory(Path.of(manifest + ".tmp"));
+        var cleanupObstacle = Files.createDirectory(Path.of(manifest + ".tmp"));
         simulateInterruptedStart("good", List.of());
         var events = new LinkedBlockingQueue<ReplicaEvent>();
         try (var hypervisor = new QemuHypervisor(settings())) {
             hypervisor.replicas().setListener(events::add);
             var statuses = Await.result(hypervisor.replicas().reattach());
             assertThat(statuses)
-                    .extracting(ReplicaStatus::runRight)
-                    .containsExactlyInAnyOrder(runRight("bad"), runRight("good"));
-            assertThat(status(statuses, "good").running()).isFalse();
-            assertThat(status(statuses, "bad").running()).isTrue();
-            assertThat(status(statuses, "bad").detail())
+                    .extracting(ReplicaStatus::replicaId)
+                    .containsExactlyInAnyOrder(replicaId("bad"), replicaId("good"));
+            assertThat(statusOf(statuses, "good").running()).isFalse();
+            assertThat(statusOf(statuses, "bad").running()).isTrue();
+            assertThat(statusOf(statuses, "bad").detail())
                     .contains("cleanup failed")
-                    .contains(obstacle.toString());
+                    .contains(cleanupObstacle.toString());
             assertThat(hypervisor.replicas().runningReplicas())
-                    .extracting(ReplicaStatus::runRight)
-                    .containsExactly(runRight("bad"));
+                    .extracting(ReplicaStatus::replicaId)
+                    .containsExactly(replicaId("bad"));
 
             // The exit is reported once the obstacle has been removed.
-            Files.delete(obstacle);
+            Files.delete(cleanupObstacle);
             var event = events.poll(30, TimeUnit.SECONDS);
             assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.DIED);
-            assertThat(event.runRight()).isEqualTo(runRight("bad"));
+            assertThat(event.replicaId()).isEqualTo(replicaId("bad"));
             assertThat(hypervisor.replicas().runningReplicas()).isEmpty();
         }
     }
@@ -96,14 +96,14 @@ class ReplicaReattacherTest {
         simulateInterruptedStart("web", List.of(overlay));
         try (var hypervisor = new QemuHypervisor(settings())) {
             var statuses = Await.result(hypervisor.replicas().reattach());
-            assertThat(status(statuses, "web").running()).isFalse();
+            assertThat(statusOf(statuses, "web").running()).isFalse();
             assertThat(hypervisor.replicas().runningReplicas()).isEmpty();
         }
     }
 
-    private static ReplicaStatus status(List<ReplicaStatus> statuses, String vm) {
+    private static ReplicaStatus statusOf(List<ReplicaStatus> statuses, String vm) {
         return statuses.stream()
-                .filter(status -> status.runRight().equals(runRight(vm)))
+                .filter(status -> status.replicaId().equals(replicaId(vm)))
                 .findFirst()
                 .orElseThrow();
     }
@@ -117,7 +117,7 @@ class ReplicaReattacherTest {
         try (var hypervisor = new QemuHypervisor(settings())) {
             Await.result(hypervisor.replicas().reattach());
             assertThat(hypervisor.inspector().hasStartedInstallationCheck()).isFalse();
-            assertThat(hypervisor.inspector().problems()).isNotEmpty();
+            assertThat(hypervisor.inspector().installationProblems()).isNotEmpty();
             assertThat(hypervisor.inspector().hasStartedInstallationCheck()).isTrue();
         }
     }

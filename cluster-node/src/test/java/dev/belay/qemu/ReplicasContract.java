@@ -34,8 +34,8 @@ import java.util.concurrent.CompletionStage;
  * of a VM, and each start has a higher epoch number. A server may run replicas only while it holds
  * a lease. This class is a standalone program, so that it can run on a simulated host.
  */
-record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
-    static final String PASSED = "The contract holds.";
+record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
+    static final String SUCCESS_MESSAGE = "The contract holds.";
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /**
@@ -43,9 +43,9 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
      * launches itself, while {@code qemu} and {@code xen} use libvirt.
      */
     public static void main(String[] args) throws Exception {
-        var lease = Duration.ofSeconds(args[0].equals("xen") ? 20 : 5);
-        try (var lab = new QemuLab(lease)) {
-            var contract = new ReplicasContract(lab, spec(lab, args[0]), lease);
+        var leaseDuration = Duration.ofSeconds(args[0].equals("xen") ? 20 : 5);
+        try (var lab = new QemuLab(leaseDuration)) {
+            var contract = new ReplicasContract(lab, createSpec(lab, args[0]), leaseDuration);
             contract.repeatedStartIsIgnored();
             contract.restartedNodeReattaches();
             contract.newerEpochTerminatesOlderEpoch();
@@ -55,10 +55,10 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
             contract.guestShutsDownOnRequest();
             contract.killAllRemovesRuntimeStateButKeepsDisk();
         }
-        System.out.println(PASSED);
+        System.out.println(SUCCESS_MESSAGE);
     }
 
-    private static VmSpec spec(QemuLab lab, String hypervisorType) throws IOException {
+    private static VmSpec createSpec(QemuLab lab, String hypervisorType) throws IOException {
         var disk = Files.write(lab.dir.resolve("data.raw"), new byte[16 << 20]);
         var baseSpec =
                 lab.spec(
@@ -112,7 +112,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
     }
 
     private void repeatedStartIsIgnored() throws Exception {
-        boot(1, "1");
+        startAndAppendLine(1, "1");
         var bootId = lab.bootId(0);
         awaitResult(start(1));
         assertThat(lab.bootId(0)).isEqualTo(bootId);
@@ -120,7 +120,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
 
     private void restartedNodeReattaches() throws Exception {
         var bootId = lab.bootId(0);
-        assertThat(awaitResult(lab.reopen().replicas().reattach()))
+        assertThat(awaitResult(lab.simulateNodeRestart().replicas().reattach()))
                 .singleElement()
                 .matches(ReplicaStatus::running);
         assertThat(lab.bootId(0)).isEqualTo(bootId);
@@ -129,15 +129,15 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
 
     private void newerEpochTerminatesOlderEpoch() throws Exception {
         var bootId = lab.bootId(0);
-        boot(2, "2");
+        startAndAppendLine(2, "2");
         assertThat(lab.bootId(0)).isNotEqualTo(bootId);
         assertExitedOnce(1);
     }
 
     private void guestStopsAtLeaseExpiryEvenIfNodeIsDown() throws Exception {
-        lab.stopRenewing();
+        lab.stopRenewingLease();
         lab.hypervisor().close();
-        long deadline = System.nanoTime() + lease.toNanos();
+        long deadline = System.nanoTime() + leaseDuration.toNanos();
         assertThat(Await.until(TIMEOUT, 20, () -> System.nanoTime() > deadline)).isTrue();
         var disk = lab.dir.resolve("data.raw");
         var lastModified = Files.getLastModifiedTime(disk);
@@ -146,15 +146,15 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
         assertThat(Files.getLastModifiedTime(disk)).isEqualTo(lastModified);
         assertThat(ReplicaCleaner.findProcessesUsing(lab.settings.runDir())).isEmpty();
         if (spec.runsOnXen()) {
-            assertThat(XenHost.state(Integer.parseInt(Virsh.local().query("domid", "web"))))
+            assertThat(XenHost.guestState(Integer.parseInt(Virsh.local().query("domid", "web"))))
                     .isEqualTo(XenHost.GuestState.CRASHED);
         }
     }
 
     private void startFailsWithoutLease() {
         assertThatThrownBy(() -> awaitResult(start(3))).hasMessageContaining("no valid lease");
-        lab.resumeRenewing();
-        assertThat(awaitResult(lab.reopen().replicas().reattach()))
+        lab.resumeRenewingLease();
+        assertThat(awaitResult(lab.simulateNodeRestart().replicas().reattach()))
                 .singleElement()
                 .matches(status -> !status.running());
         assertNothingRuns();
@@ -182,7 +182,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
     }
 
     private void guestShutsDownOnRequest() throws Exception {
-        boot(5, "3");
+        startAndAppendLine(5, "3");
         assertThat(awaitResult(replicas().stop(spec.name(), new Epoch(5), StopMode.SHUTDOWN)))
                 .isEmpty();
         assertThat(assertExitedOnce(5).detail()).contains("powered off");
@@ -219,12 +219,12 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
 
     private ReplicaEvent.Exited assertExitedOnce(int epoch) throws InterruptedException {
         var event = lab.nextEvent(TIMEOUT);
-        assertThat(event.runRight()).isEqualTo(lab.runRight("web", epoch));
+        assertThat(event.replicaId()).isEqualTo(lab.replicaId("web", epoch));
         assertThat(lab.events).isEmpty();
         return (ReplicaEvent.Exited) event;
     }
 
-    private void boot(int epoch, String expectedLineCount) throws Exception {
+    private void startAndAppendLine(int epoch, String expectedLineCount) throws Exception {
         awaitResult(start(epoch));
         lab.awaitEcho(0);
         assertThat(lab.request(0, 8, "line", TIMEOUT)).isEqualTo(expectedLineCount);
@@ -232,7 +232,7 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration lease) {
 
     private CompletionStage<ReplicaStatus> start(int epoch) {
         System.out.println("Starting epoch " + epoch);
-        return replicas().start(lab.runRight("web", epoch), spec, DiskHistory.NONE);
+        return replicas().start(lab.replicaId("web", epoch), spec, DiskHistory.NONE);
     }
 
     private Replicas replicas() {

@@ -20,14 +20,14 @@ class ReplicasContractTest {
     @Test
     @Tag("libvirt")
     void contractHoldsOnBundledQemu() throws IOException {
-        run("own");
+        runContract("own");
     }
 
     @Test
     @Tag("libvirt")
     void contractHoldsOnLibvirt() throws IOException {
         // The shell remains PID 1 of the new namespace, so that it reaps daemons that exit.
-        run(
+        runContract(
                 "qemu",
                 "unshare",
                 "--pid",
@@ -45,10 +45,10 @@ class ReplicasContractTest {
     @Test
     @Tag("xen")
     void contractHoldsOnXen() throws IOException {
-        run("xen", "../src/test/resources/xen-host.sh", dir.toString());
+        runContract("xen", "../src/test/resources/xen-host.sh", dir.toString());
     }
 
-    private static void run(String hypervisor, String... hostCommand) throws IOException {
+    private static void runContract(String hypervisor, String... hostCommand) throws IOException {
         var builder = new ProcessBuilder(hostCommand).redirectErrorStream(true);
         builder.command()
                 .addAll(
@@ -65,6 +65,6 @@ class ReplicasContractTest {
         // pipe.
         CompletableFuture.delayedExecutor(30, TimeUnit.MINUTES).execute(process::destroyForcibly);
         assertThat(process.inputReader().lines().peek(System.out::println).toList())
-                .contains(ReplicasContract.PASSED);
+                .contains(ReplicasContract.SUCCESS_MESSAGE);
     }
 }

@@ -42,26 +42,26 @@ final class SequenceCheckingClient implements AutoCloseable {
                         new InputStreamReader(
                                 socket.getInputStream(), StandardCharsets.US_ASCII))) {
             while (!closing) {
-                var line = "line-" + replyCount;
+                var request = "line-" + replyCount;
                 var sentNanos = System.nanoTime();
-                socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
+                socket.getOutputStream().write((request + "\n").getBytes(StandardCharsets.US_ASCII));
                 var reply = reader.readLine();
                 maxLatencyMillis =
                         Math.max(maxLatencyMillis, (System.nanoTime() - sentNanos) / 1_000_000);
                 if (reply == null) {
                     throw new IOException("the guest closed the connection");
                 }
-                var number = Long.parseLong(reply.split(" ", 2)[0]);
+                var sequenceNumber = Long.parseLong(reply.split(" ", 2)[0]);
                 if (replyCount == 0) {
-                    firstSequenceNumber = number;
+                    firstSequenceNumber = sequenceNumber;
                 }
-                if (number != firstSequenceNumber + replyCount
-                        || (port == 7 && !reply.endsWith(" " + line))) {
+                if (sequenceNumber != firstSequenceNumber + replyCount
+                        || (port == 7 && !reply.endsWith(" " + request))) {
                     throw new IOException(
                             "expected "
                                     + (firstSequenceNumber + replyCount)
                                     + " "
-                                    + line
+                                    + request
                                     + " but got "
                                     + reply);
                 }
@@ -74,7 +74,7 @@ final class SequenceCheckingClient implements AutoCloseable {
     }
 
     /** Waits for this many further replies, and fails if the connection fails. */
-    void awaitReplies(int count) throws InterruptedException {
+    void awaitMoreReplies(int count) throws InterruptedException {
         var targetCount = replyCount + count;
         while (replyCount < targetCount) {
             assertNoFailure();

@@ -25,30 +25,30 @@ record SimulatedDrive(QemuLab server) implements AutoCloseable {
 
     static SimulatedDrive mountFor(QemuLab server) {
         var drive = new SimulatedDrive(server);
-        drive.run(
+        drive.runScript(
                 "mkdir -p platter data; format drive; attach; format platter/disk; mount -o loop platter/disk data");
         return drive;
     }
 
     /** Simulates a power cut: no further data becomes durable, and all I/O fails. */
     void cutPower() {
-        run("fail platter; fail data");
+        runScript("fail platter; fail data");
     }
 
     void powerOn() {
-        run(
+        runScript(
                 "umount -l data platter; while losetup -j drive | grep -q .; do sleep 0.01; done; attach; mount -o loop platter/disk data");
     }
 
     void hang() {
-        run("fsfreeze -f data");
+        runScript("fsfreeze -f data");
     }
 
-    void recover() {
-        run("fsfreeze -u data || true");
+    void endHang() {
+        runScript("fsfreeze -u data || true");
     }
 
-    private void run(String script) {
+    private void runScript(String script) {
         var result =
                 Tool.run(
                         Duration.ofMinutes(1),
@@ -58,7 +58,7 @@ record SimulatedDrive(QemuLab server) implements AutoCloseable {
 
     @Override
     public void close() {
-        recover();
-        run("umount -l data platter");
+        endHang();
+        runScript("umount -l data platter");
     }
 }

@@ -22,13 +22,13 @@ import org.junit.jupiter.api.io.TempDir;
 class SpecCheckCacheTest {
     @TempDir private Path directory;
 
-    private final AtomicInteger checkCount = new AtomicInteger();
+    private final AtomicInteger missCount = new AtomicInteger();
     private final AtomicLong clock = new AtomicLong();
     private volatile List<String> problems = List.of();
     private final SpecCheckCache cache =
             new SpecCheckCache(
                     _ -> {
-                        checkCount.incrementAndGet();
+                        missCount.incrementAndGet();
                         return problems;
                     },
                     clock::get);
@@ -37,7 +37,7 @@ class SpecCheckCacheTest {
     private VmSpec spec;
 
     @BeforeEach
-    void prepare() throws IOException {
+    void createImageAndSpec() throws IOException {
         image = Files.writeString(directory.resolve("web.raw"), "content");
         spec =
                 VmSpec.of(new VmName("web"), 128)
@@ -55,39 +55,39 @@ class SpecCheckCacheTest {
     /**
      * Queries the cache after the given time, and returns the total number of cache misses so far.
      */
-    private int advanceClockAndQuery(Duration elapsed) {
+    private int missCountAfterQuery(Duration elapsed) {
         clock.addAndGet(elapsed.toNanos());
         assertThat(cache.problems(spec)).isEqualTo(problems);
-        return checkCount.get();
+        return missCount.get();
     }
 
     @Test
     void writeToFileDoesNotInvalidateEntry() throws IOException {
-        assertThat(advanceClockAndQuery(Duration.ZERO)).isEqualTo(1);
+        assertThat(missCountAfterQuery(Duration.ZERO)).isEqualTo(1);
         Files.writeString(image, "other content");
-        assertThat(advanceClockAndQuery(Duration.ofSeconds(10))).isEqualTo(1);
+        assertThat(missCountAfterQuery(Duration.ofSeconds(10))).isEqualTo(1);
     }
 
     @Test
     void deletedOrReplacedFileInvalidatesEntry() throws IOException {
-        advanceClockAndQuery(Duration.ZERO);
+        missCountAfterQuery(Duration.ZERO);
         Files.delete(image);
         problems = List.of("The image is missing.");
-        assertThat(advanceClockAndQuery(Duration.ofSeconds(1))).isEqualTo(2);
+        assertThat(missCountAfterQuery(Duration.ofSeconds(1))).isEqualTo(2);
         Files.move(
                 Files.writeString(directory.resolve("new"), "new"),
                 image,
                 StandardCopyOption.REPLACE_EXISTING);
         problems = List.of();
-        assertThat(advanceClockAndQuery(Duration.ofSeconds(1))).isEqualTo(3);
+        assertThat(missCountAfterQuery(Duration.ofSeconds(1))).isEqualTo(3);
     }
 
     @Test
     void cachedFailureExpiresSoonerThanCachedSuccess() {
-        advanceClockAndQuery(Duration.ZERO);
-        assertThat(advanceClockAndQuery(Duration.ofMinutes(4))).isEqualTo(1);
+        missCountAfterQuery(Duration.ZERO);
+        assertThat(missCountAfterQuery(Duration.ofMinutes(4))).isEqualTo(1);
         problems = List.of("The backing image is missing.");
-        assertThat(advanceClockAndQuery(Duration.ofMinutes(1))).isEqualTo(2);
-        assertThat(advanceClockAndQuery(Duration.ofSeconds(30))).isEqualTo(3);
+        assertThat(missCountAfterQuery(Duration.ofMinutes(1))).isEqualTo(2);
+        assertThat(missCountAfterQuery(Duration.ofSeconds(30))).isEqualTo(3);
     }
 }

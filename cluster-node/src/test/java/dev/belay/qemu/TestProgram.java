@@ -18,7 +18,7 @@ public final class TestProgram {
     private TestProgram() {}
 
     /** Writes a script that all users may execute, and returns its path. */
-    public static Path write(Path file, String script) {
+    public static Path writeScript(Path file, String script) {
         run(script, "sh", "-c", "cat >\"$0\" && chmod 755 \"$0\"", file.toString());
         return file;
     }
@@ -27,8 +27,8 @@ public final class TestProgram {
         run("", "cp", program.toString(), to.toString());
     }
 
-    private static void run(String input, String... command) {
-        var result = Tool.run(TIMEOUT, input, List.of(command));
+    private static void run(String stdin, String... command) {
+        var result = Tool.run(TIMEOUT, stdin, List.of(command));
         assertThat(result.isSuccess()).as(result.errorMessage()).isTrue();
     }
 }

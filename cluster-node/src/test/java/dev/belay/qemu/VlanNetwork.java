@@ -31,7 +31,7 @@ final class VlanNetwork implements AutoCloseable {
 
     VlanNetwork(QemuLab lab, Runnable announceGuests) {
         bridge = lab.bridge;
-        ip(
+        runIpBatch(
                 """
                 netns add there
                 link add name switch address 02:00:00:00:00:20 type bridge
@@ -50,7 +50,7 @@ final class VlanNetwork implements AutoCloseable {
                 link set dev cluster0 up
                 """
                         .formatted(bridge, lab.hostAddress(), VLAN));
-        ip(
+        runIpBatch(
                 """
                 link add name %1$s type bridge
                 addr add 198.51.100.2/24 dev cluster0
@@ -62,13 +62,13 @@ final class VlanNetwork implements AutoCloseable {
                 "-n",
                 "there");
         localUplinks =
-                uplinks(
+                createUplinks(
                         TapNames.of(lab.settings),
                         LOCAL_SERVER,
                         announceGuests,
                         Thread.ofPlatform().daemon().factory());
         remoteUplinks =
-                uplinks(
+                createUplinks(
                         new TapNames("ther"),
                         REMOTE_SERVER,
                         () -> {},
@@ -76,7 +76,7 @@ final class VlanNetwork implements AutoCloseable {
         failover = new UplinkFailover(bridge, LOCAL_SERVER, REMOTE_SERVER, 1);
     }
 
-    private KernelUplinks uplinks(
+    private KernelUplinks createUplinks(
             TapNames tapNames,
             ServerName serverName,
             Runnable announceGuests,
@@ -94,20 +94,20 @@ final class VlanNetwork implements AutoCloseable {
                 threadFactory);
     }
 
-    void failUplink() {
+    void failUplinkAndReroute() {
         assertThat(localUplinks.inspect(bridge).hasGuests()).isTrue();
-        ip("link set dev port0 down\n");
-        QemuLab.awaitResult(remoteUplinks.lend(failover));
+        runIpBatch("link set dev port0 down\n");
+        QemuLab.awaitResult(remoteUplinks.lendUplink(failover));
         QemuLab.awaitResult(localUplinks.rerouteGuests(failover));
     }
 
     void repairUplink() {
-        ip("link set dev port0 up\n");
+        runIpBatch("link set dev port0 up\n");
         QemuLab.awaitResult(localUplinks.restoreGuestRoute(bridge));
-        QemuLab.awaitResult(remoteUplinks.endLoan(failover));
+        QemuLab.awaitResult(remoteUplinks.stopLendingUplink(failover));
     }
 
-    static void ip(String commands, String... options) {
+    static void runIpBatch(String commands, String... options) {
         var command = new ArrayList<>(List.of("ip"));
         command.addAll(List.of(options));
         command.addAll(List.of("-batch", "-"));
@@ -119,6 +119,6 @@ final class VlanNetwork implements AutoCloseable {
     public void close() {
         localUplinks.close();
         remoteUplinks.close();
-        ip("link del switch\nlink del up0\nlink del cluster0\nlink del port1\nnetns del there\n");
+        runIpBatch("link del switch\nlink del up0\nlink del cluster0\nlink del port1\nnetns del there\n");
     }
 }

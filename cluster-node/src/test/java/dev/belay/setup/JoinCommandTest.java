@@ -45,7 +45,7 @@ class JoinCommandTest {
 
     @BeforeEach
     void setUp() throws IOException {
-        cluster.initMembership();
+        cluster.enableDynamicMembership();
         var certificate =
                 SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         fingerprint = certificate.fingerprint().toString();
@@ -261,8 +261,8 @@ class JoinCommandTest {
                                 "10.0.0.14"))
                 .isZero();
 
-        for (var node : new String[] {"ipv6", "plain"}) {
-            assertThat(TunnelPlan.read(directory.resolve(node + "/tunnel/peers")))
+        for (var nodeName : new String[] {"ipv6", "plain"}) {
+            assertThat(TunnelPlan.read(directory.resolve(nodeName + "/tunnel/peers")))
                     .isEqualTo(TunnelPlan.NONE);
         }
         assertThat(output.toString())
@@ -273,7 +273,7 @@ class JoinCommandTest {
     @Test
     void joinPortReturns404ForOtherRequests() throws Exception {
         try (var client =
-                HttpClient.newBuilder().sslContext(ClientTls.pinnedTo(Optional.empty())).build()) {
+                HttpClient.newBuilder().sslContext(ClientTls.pinnedToIfPresent(Optional.empty())).build()) {
             for (var path : new String[] {"/", "/api/v1/servers", "/join"}) {
                 var response =
                         client.send(

@@ -11,7 +11,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class TunnelSetupTest {
-    private static WireGuard probe(String failingProgram, String output) {
+    private static WireGuard probeWithFailingProgram(String failingProgram, String output) {
         return TunnelSetup.requireConclusive(
                 WireGuard.detect(
                         (_, command) ->
@@ -24,7 +24,7 @@ class TunnelSetupTest {
     void doesNotTreatInconclusiveProbeAsMissingWireGuard() {
         for (var program : List.of("wg", "ip")) {
             for (var output : List.of("took longer than 30000 ms", "Cannot allocate memory", "")) {
-                assertThatThrownBy(() -> probe(program, output))
+                assertThatThrownBy(() -> probeWithFailingProgram(program, output))
                         .hasMessageContaining("modprobe wireguard");
             }
         }
@@ -32,7 +32,7 @@ class TunnelSetupTest {
 
     @Test
     void suggestsMissingContainerOption() {
-        var withoutCapability = probe("ip", "RTNETLINK answers: Operation not permitted");
+        var withoutCapability = probeWithFailingProgram("ip", "RTNETLINK answers: Operation not permitted");
         var withoutTun =
                 WireGuard.detect(
                         (_, command) ->
@@ -47,12 +47,12 @@ class TunnelSetupTest {
 
     @Test
     void selectsWireGuardImplementationFromProbeOutput() {
-        assertThat(probe("ip", "Error: Unknown device type.").implementation())
+        assertThat(probeWithFailingProgram("ip", "Error: Unknown device type.").implementation())
                 .isEqualTo(WireGuard.Implementation.PROGRAM);
-        assertThat(probe("ip", "RTNETLINK answers: File exists").implementation())
+        assertThat(probeWithFailingProgram("ip", "RTNETLINK answers: File exists").implementation())
                 .isEqualTo(WireGuard.Implementation.KERNEL);
         assertThat(
-                        probe(
+                        probeWithFailingProgram(
                                         "wg",
                                         Tool.run(Duration.ofMinutes(1), List.of("no-such-program"))
                                                 .output())

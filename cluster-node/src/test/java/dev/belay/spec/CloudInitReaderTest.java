@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class CloudInitReaderTest {
-    private static final String KEY_DATA = "AAAAC3NzaC1lZDI1NTE5AAAAI" + "A".repeat(43);
-    private static final String KEY = "ssh-ed25519 " + KEY_DATA;
+    private static final String SSH_KEY_BASE64 = "AAAAC3NzaC1lZDI1NTE5AAAAI" + "A".repeat(43);
+    private static final String SSH_KEY = "ssh-ed25519 " + SSH_KEY_BASE64;
 
     private static SpecParser.Result parse(Map<String, ?> cloudInit) {
         return SpecReader.read(
@@ -39,10 +39,10 @@ class CloudInitReaderTest {
                                 cloudInit)));
     }
 
-    private static String diagnostics(String field, String value) {
+    private static String warningsOrErrors(String field, String value) {
         var result = parse(Map.of(field, value));
         return result instanceof SpecParser.Parsed(var spec)
-                ? String.join(" ", CloudInitReader.warnings(spec))
+                ? String.join(" ", CloudInitSection.warnings(spec))
                 : result.toString();
     }
 
@@ -58,20 +58,20 @@ class CloudInitReaderTest {
                         "#include\nhttps://example.org/a",
                         "#ps1_sysnative\ndir",
                         "Content-Type: multipart/mixed\nMIME-Version: 1.0\n")) {
-            assertThat(diagnostics("userData", text)).as(text).isEmpty();
+            assertThat(warningsOrErrors("userData", text)).as(text).isEmpty();
         }
         for (var text :
                 List.of(
-                        KEY,
-                        KEY + " ada at home\r\n# old\n" + KEY,
-                        "from=\"10.0.0.1\",no-pty " + KEY,
-                        "ssh-ed25519\t" + KEY_DATA,
+                        SSH_KEY,
+                        SSH_KEY + " ada at home\r\n# old\n" + SSH_KEY,
+                        "from=\"10.0.0.1\",no-pty " + SSH_KEY,
+                        "ssh-ed25519\t" + SSH_KEY_BASE64,
                         "---- BEGIN SSH2 PUBLIC KEY ----\nComment: a\\\nb\n"
-                                + KEY_DATA
+                                + SSH_KEY_BASE64
                                 + "\n---- END SSH2 PUBLIC KEY ----")) {
-            assertThat(diagnostics("sshKeys", text)).as(text).isEmpty();
+            assertThat(warningsOrErrors("sshKeys", text)).as(text).isEmpty();
         }
-        assertThat(diagnostics("networkConfig", "network:\n  version: 2\n  ethernets: {}"))
+        assertThat(warningsOrErrors("networkConfig", "network:\n  version: 2\n  ethernets: {}"))
                 .isEmpty();
     }
 
@@ -93,18 +93,18 @@ class CloudInitReaderTest {
                         "#!/bin/sh\r\nid",
                         "dos2unix")
                 .forEach((text, remedy) ->
-                        assertThat(diagnostics("userData", text))
+                        assertThat(warningsOrErrors("userData", text))
                                 .contains("cloudInit.userData", remedy));
-        assertThat(diagnostics("sshKeys", "-----BEGIN OPENSSH PRIVATE KEY-----\nsecret"))
+        assertThat(warningsOrErrors("sshKeys", "-----BEGIN OPENSSH PRIVATE KEY-----\nsecret"))
                 .contains("ssh-keygen -y")
                 .doesNotContain("secret");
-        assertThat(diagnostics("sshKeys", KEY + " a " + KEY)).contains("several keys");
-        assertThat(diagnostics("ssh_authorized_keys", KEY)).contains("use sshKeys");
-        assertThat(diagnostics("address", "192.0.2.7")).contains("/24");
-        assertThat(diagnostics("gateway", "192.0.2.1")).contains("cloudInit.address");
-        assertThat(diagnostics("networkConfig", "ethernets: {}")).contains("version: 2");
-        for (int length = 0; length < KEY.length(); length++) {
-            assertThat(diagnostics("sshKeys", KEY.substring(0, length))).contains("sshKeys");
+        assertThat(warningsOrErrors("sshKeys", SSH_KEY + " a " + SSH_KEY)).contains("several keys");
+        assertThat(warningsOrErrors("ssh_authorized_keys", SSH_KEY)).contains("use sshKeys");
+        assertThat(warningsOrErrors("address", "192.0.2.7")).contains("/24");
+        assertThat(warningsOrErrors("gateway", "192.0.2.1")).contains("cloudInit.address");
+        assertThat(warningsOrErrors("networkConfig", "ethernets: {}")).contains("version: 2");
+        for (int length = 0; length < SSH_KEY.length(); length++) {
+            assertThat(warningsOrErrors("sshKeys", SSH_KEY.substring(0, length))).contains("sshKeys");
         }
     }
 
@@ -122,9 +122,9 @@ class CloudInitReaderTest {
                                         "192.0.2.2, 192.0.2.3",
                                         "refreshNetwork",
                                         false));
-        assertThat(parsed.spec().address()).contains("192.0.2.7");
+        assertThat(parsed.spec().firstAddress()).contains("192.0.2.7");
         assertThat(parsed.spec().cloudNetwork().dns()).hasSize(2);
-        assertThat(SpecReader.read(SpecFields.of(parsed.spec()))).isEqualTo(parsed);
+        assertThat(SpecReader.read(SpecFields.toJson(parsed.spec()))).isEqualTo(parsed);
     }
 
     @Test
@@ -133,7 +133,7 @@ class CloudInitReaderTest {
         var fragments =
                 List.of(
                         "\n", " ", ":", "- ", "[", "{", "&a ", "*a", "!!x ", "\"", "\\", "/",
-                        "AAAA", "////", "=", KEY, "network", "---");
+                        "AAAA", "////", "=", SSH_KEY, "network", "---");
         for (int round = 0; round < 300; round++) {
             var text =
                     random.ints(random.nextInt(12), 0, fragments.size())
@@ -149,7 +149,7 @@ class CloudInitReaderTest {
                             "address",
                             "::1")
                     .forEach((field, prefix) ->
-                            assertThatCode(() -> diagnostics(field, prefix + text))
+                            assertThatCode(() -> warningsOrErrors(field, prefix + text))
                                     .as(text)
                                     .doesNotThrowAnyException());
         }
@@ -180,12 +180,12 @@ class CloudInitReaderTest {
     void warnsAboutStaticAddressThatIsInvalidForItsSubnet() {
         var gateway = Optional.of("192.0.2.1");
         for (var validAddress : List.of("192.0.2.7/24", "192.0.2.255/23", "198.51.100.7/32")) {
-            assertThat(CloudInitReader.subnetWarnings(validAddress, gateway))
+            assertThat(CloudInitSection.subnetWarnings(validAddress, gateway))
                     .as(validAddress)
                     .isEmpty();
         }
         for (var invalidAddress : List.of("192.0.2.0/24", "192.0.2.255/24", "192.0.2.130/25")) {
-            assertThat(CloudInitReader.subnetWarnings(invalidAddress, gateway))
+            assertThat(CloudInitSection.subnetWarnings(invalidAddress, gateway))
                     .singleElement()
                     .asString()
                     .contains(invalidAddress);

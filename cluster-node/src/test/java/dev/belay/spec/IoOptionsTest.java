@@ -11,7 +11,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class IoOptionsTest {
-    private static SpecParser.Result read(String diskFields, String nicFields) throws IOException {
+    private static SpecParser.Result parse(String diskFields, String nicFields) throws IOException {
         return SpecReader.read(
                 Json.MAPPER.readTree(
                         "{'name': 'web', 'memoryMiB': 64, 'disks': [{'name': 'root', 'sizeMiB': 8, %s}], 'nics': [{'bridge': 'br0' %s}]}"
@@ -19,17 +19,17 @@ class IoOptionsTest {
                                 .replace('\'', '"')));
     }
 
-    private static VmSpec spec(String diskFields, String nicFields) throws IOException {
-        return ((SpecParser.Parsed) read("'kind': 'mirrored'" + diskFields, nicFields)).spec();
+    private static VmSpec mirroredDiskSpec(String diskFields, String nicFields) throws IOException {
+        return ((SpecParser.Parsed) parse("'kind': 'mirrored'" + diskFields, nicFields)).spec();
     }
 
     @Test
     void serializesOptionsOnlyWhenSet() throws IOException {
-        assertThat(SpecFields.of(spec("", "")).toString())
+        assertThat(SpecFields.toJson(mirroredDiskSpec("", "")).toString())
                 .doesNotContain("fastPath", "preallocate", "vhost");
         assertThat(
-                        SpecFields.of(
-                                        spec(
+                        SpecFields.toJson(
+                                        mirroredDiskSpec(
                                                 ", 'fastPath': true, 'preallocate': true",
                                                 ", 'vhost': true"))
                                 .toString())
@@ -39,12 +39,12 @@ class IoOptionsTest {
     @Test
     void rejectsOptionsInUnsupportedConfigurations() throws IOException {
         assertThat(
-                        read(
+                        parse(
                                         "'kind': 'ephemeral', 'preallocate': true",
                                         ", 'vhost': true, 'model': 'e1000'")
                                 .toString())
                 .contains("not allowed for an ephemeral disk", "requires model: virtio");
-        Map.of("fastPath", spec(", 'fastPath': true", ""), "vhost", spec("", ", 'vhost': true"))
+        Map.of("fastPath", mirroredDiskSpec(", 'fastPath': true", ""), "vhost", mirroredDiskSpec("", ", 'vhost': true"))
                 .forEach((option, spec) -> {
                     assertThat(VmLevels.unsupportedReason(spec.atLevel(ProtectionLevel.COMPONENT)))
                             .isEmpty();

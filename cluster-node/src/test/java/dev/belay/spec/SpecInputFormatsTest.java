@@ -211,9 +211,9 @@ class SpecInputFormatsTest {
     }
 
     @Test
-    void suggestsBelayFieldForFieldNameOfAnotherProduct() {
+    void suggestsEquivalentsForFieldNamesOfOtherProducts() {
         var errors =
-                errors(
+                parseErrors(
                         """
                         name: web
                         vcpus: 2
@@ -234,7 +234,7 @@ class SpecInputFormatsTest {
     @Test
     void listsValidFieldsOncePerObjectKind() {
         var errors =
-                errors(
+                parseErrors(
                         YAML
                                 + """
                                   - {bridge: br1, colour: red, shape: round}
@@ -282,7 +282,7 @@ class SpecInputFormatsTest {
                         SpecParser.parse(
                                 "[" + JSON + "," + JSON.replace("web", "db") + "]", Syntax.JSON))
                 .isEqualTo(expected);
-        assertThat(errors(YAML + "---\n" + YAML + "---\n" + secondYaml.replace("1000", "1")))
+        assertThat(parseErrors(YAML + "---\n" + YAML + "---\n" + secondYaml.replace("1000", "1")))
                 .extracting(FieldError::field)
                 .containsExactly("web.name", "db.memoryMiB");
     }
@@ -293,7 +293,7 @@ class SpecInputFormatsTest {
         return ((Parsed) result).spec();
     }
 
-    private static List<FieldError> errors(String text) {
+    private static List<FieldError> parseErrors(String text) {
         var result = SpecParser.parse(text, Syntax.YAML);
         assertThat(result).isInstanceOf(InvalidFields.class);
         return ((InvalidFields) result).errors();

@@ -150,7 +150,7 @@ class SpecParserTest {
                                 List.of("ssh-ed25519 AAAA me@here"),
                                 Optional.of("#cloud-config\npackages: [nginx]"),
                                 Optional.empty()));
-        assertThat(errors(yaml + "    #" + "é".repeat(8 * 1024)).getFirst().reason())
+        assertThat(parseErrors(yaml + "    #" + "é".repeat(8 * 1024)).getFirst().reason())
                 .contains("16384 bytes");
     }
 
@@ -175,7 +175,7 @@ class SpecParserTest {
     @Test
     void reportsAllErrorsAtOnce() {
         assertThat(
-                        errors(
+                        parseErrors(
                                 "{name: Web, memoryMiB: 0, cpus: many, disks: [{kind: floppy}], colour: red}"))
                 .extracting(FieldError::field)
                 .containsExactly(
@@ -278,7 +278,7 @@ class SpecParserTest {
                                 !validLine.startsWith(line.substring(0, line.indexOf(':') + 1)))
                         .toList();
 
-        var errors = errors(String.join("\n", otherLines) + "\n" + line + "\n");
+        var errors = parseErrors(String.join("\n", otherLines) + "\n" + line + "\n");
 
         assertThat(errors).hasSize(1);
         assertThat(errors.getFirst().field()).isEqualTo(field);
@@ -291,13 +291,13 @@ class SpecParserTest {
         var spec = parseValid(template.formatted("{name: root, kind: mirrored, sizeMiB: 8}"));
 
         assertThat(spec.disks()).hasSize(2).endsWith(DiskSpec.UEFI_VARIABLES);
-        var serialized = SpecFields.of(spec);
+        var serialized = SpecFields.toJson(spec);
         assertThat(parseValid(serialized.toString())).isEqualTo(spec);
-        assertThat(errors(template.formatted("{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
+        assertThat(parseErrors(template.formatted("{name: uefi-variables, kind: mirrored, sizeMiB: 8}")))
                 .extracting(FieldError::field)
                 .containsExactly("disks[0].name");
         assertThat(
-                        errors(
+                        parseErrors(
                                 template.formatted(
                                         "{name: uefi-variables, kind: mirrored, bus: flash, sizeMiB: 8}")))
                 .extracting(FieldError::field)
@@ -306,8 +306,8 @@ class SpecParserTest {
 
     @Test
     void rejectsVmWithoutBootSource() {
-        assertThat(errors("{name: web, memoryMiB: 128}").getFirst().field()).isEqualTo("disks");
-        assertThat(errors("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
+        assertThat(parseErrors("{name: web, memoryMiB: 128}").getFirst().field()).isEqualTo("disks");
+        assertThat(parseErrors("{name: web, memoryMiB: 128, disks: []}").getFirst().field())
                 .isEqualTo("disks");
     }
 
@@ -333,7 +333,7 @@ class SpecParserTest {
         return ((Parsed) result).spec();
     }
 
-    private static List<FieldError> errors(String yaml) {
+    private static List<FieldError> parseErrors(String yaml) {
         var result = SpecParser.parse(yaml, Syntax.YAML);
         assertThat(result).isInstanceOf(InvalidFields.class);
         return ((InvalidFields) result).errors();

@@ -18,8 +18,8 @@ class SpecTyposTest {
     private static final String DISKS = "disks: [{name: root, kind: mirrored, sizeMiB: 64}]\n";
     private static final String BASE_SPEC = "name: web\nmemoryMiB: 64\n";
 
-    private static String errorText(String text) {
-        return switch (SpecParser.parse(text, Syntax.YAML)) {
+    private static String errorText(String yaml) {
+        return switch (SpecParser.parse(yaml, Syntax.YAML)) {
             case Malformed(var reason) -> reason;
             case InvalidFields(var errors) ->
                     errors.stream()
@@ -122,7 +122,7 @@ class SpecTyposTest {
                 "name: web;cores: 2;scsi0: local-lvm:vm-100-disk-0 | Proxmox",
                 "<domain type='kvm'/> | XML",
             })
-    void recognizesNestedVmsAndFilesOfOtherProducts(String content, String expectedMessage) {
+    void recognizesForeignFormatsAndWronglyNestedSpecs(String content, String expectedMessage) {
         assertThat(errorText(content.replace(';', '\n'))).contains(expectedMessage);
     }
 
@@ -134,7 +134,7 @@ class SpecTyposTest {
                 "/srv/\uD83D\uDC69\u200D\uD83D\uDCBB",
                 "/srv/図\u3000面"
             })
-    void acceptsInvisibleCharactersWithinNonAsciiText(String path) {
+    void acceptsInvisibleCharactersOnlyWithinNonAsciiText(String path) {
         var disk = "disks: [{name: root, kind: mirrored, image: %s}]".formatted(path);
 
         assertThat(SpecParser.parse(BASE_SPEC + disk, Syntax.YAML))

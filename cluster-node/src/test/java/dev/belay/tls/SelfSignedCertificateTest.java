@@ -18,7 +18,7 @@ class SelfSignedCertificateTest {
 
     @TempDir private Path directory;
 
-    private Fingerprint fingerprintAfter(Duration elapsed) throws IOException {
+    private Fingerprint loadOrCreateAfter(Duration elapsed) throws IOException {
         return SelfSignedCertificate.loadOrCreate(
                         directory, "alpha", "10.0.0.11", NOW.plus(elapsed))
                 .fingerprint();
@@ -26,15 +26,15 @@ class SelfSignedCertificateTest {
 
     @Test
     void reusesCertificateUntilOneYearBeforeExpiry() throws IOException {
-        var original = fingerprintAfter(Duration.ZERO);
+        var originalFingerprint = loadOrCreateAfter(Duration.ZERO);
 
-        assertThat(fingerprintAfter(Duration.ofDays(3200))).isEqualTo(original);
-        assertThat(fingerprintAfter(Duration.ofDays(3300))).isNotEqualTo(original);
+        assertThat(loadOrCreateAfter(Duration.ofDays(3200))).isEqualTo(originalFingerprint);
+        assertThat(loadOrCreateAfter(Duration.ofDays(3300))).isNotEqualTo(originalFingerprint);
     }
 
     @Test
     void keyStoreIsReadableOnlyByOwner() throws IOException {
-        fingerprintAfter(Duration.ZERO);
+        loadOrCreateAfter(Duration.ZERO);
 
         assertThat(
                         PosixFilePermissions.toString(
@@ -45,7 +45,7 @@ class SelfSignedCertificateTest {
     /** Clients on other machines use the PEM file as their trusted certificate. */
     @Test
     void exportsCertificateAsPemWithoutKey() throws IOException, CertificateException {
-        var fingerprint = fingerprintAfter(Duration.ZERO);
+        var fingerprint = loadOrCreateAfter(Duration.ZERO);
 
         try (var in = Files.newInputStream(directory.resolve("endpoint.pem"))) {
             assertThat(CertificateFactory.getInstance("X.509").generateCertificates(in))
@@ -57,18 +57,18 @@ class SelfSignedCertificateTest {
 
     @Test
     void regeneratesDamagedCertificate() throws IOException {
-        var original = fingerprintAfter(Duration.ZERO);
+        var originalFingerprint = loadOrCreateAfter(Duration.ZERO);
         Files.writeString(directory.resolve("endpoint.p12"), "damaged");
 
-        assertThat(fingerprintAfter(Duration.ZERO)).isNotEqualTo(original);
+        assertThat(loadOrCreateAfter(Duration.ZERO)).isNotEqualTo(originalFingerprint);
     }
 
     @Test
     void parsesFingerprintIgnoringCaseAndWhitespace() throws IOException {
-        var original = fingerprintAfter(Duration.ZERO);
+        var fingerprint = loadOrCreateAfter(Duration.ZERO);
 
-        assertThat(Fingerprint.parse(" " + original.toString().toUpperCase(java.util.Locale.ROOT)))
-                .isEqualTo(original);
-        assertThat(original.toString()).matches("([a-z0-9]{4}-)+[a-z0-9]{1,4}");
+        assertThat(Fingerprint.parse(" " + fingerprint.toString().toUpperCase(java.util.Locale.ROOT)))
+                .isEqualTo(fingerprint);
+        assertThat(fingerprint.toString()).matches("([a-z0-9]{4}-)+[a-z0-9]{1,4}");
     }
 }

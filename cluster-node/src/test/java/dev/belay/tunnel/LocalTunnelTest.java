@@ -62,7 +62,7 @@ class LocalTunnelTest {
                                 .collect(Collectors.joining()));
     }
 
-    private Tunnel tunnel(int port, int livenessPort) {
+    private Tunnel newTunnel(int port, int livenessPort) {
         return new Tunnel(
                 new Tunnel.Settings(
                         directory, () -> LOCAL_ADDRESS, port, livenessPort, 7360, "none"),
@@ -77,8 +77,8 @@ class LocalTunnelTest {
                         _ -> arePortsClosed));
     }
 
-    private Tunnel tunnel() {
-        return tunnel(7354, 7357);
+    private Tunnel newTunnel() {
+        return newTunnel(7354, 7357);
     }
 
     private void writePlan(boolean portsClosed) throws IOException {
@@ -90,11 +90,11 @@ class LocalTunnelTest {
     }
 
     private static EncryptionState encryptionState(
-            Optional<NodeKey> localKey, List<ServerName> renewals) {
+            Optional<NodeKey> localKey, List<ServerName> nodesToRotateKey) {
         var keys =
                 new ArrayList<>(List.of(new NodeKey(BRAVO, PEER_ADDRESS, PEER_KEY, false, false)));
         localKey.ifPresent(keys::add);
-        return new EncryptionState(9, true, false, keys, renewals);
+        return new EncryptionState(9, true, false, keys, nodesToRotateKey);
     }
 
     /**
@@ -112,7 +112,7 @@ class LocalTunnelTest {
         }
     }
 
-    private long configureCount() {
+    private long wireGuardSetupCount() {
         return commands.stream().filter(command -> command.startsWith("wg syncconf")).count();
     }
 
@@ -120,19 +120,19 @@ class LocalTunnelTest {
     @Test
     void reconfiguresTunnelWhenRouteIsRemoved() throws IOException {
         writePlan(true);
-        var tunnel = tunnel();
+        var tunnel = newTunnel();
         tunnel.start();
         tunnel.reconcile();
         tunnel.reconcile();
-        assertThat(configureCount()).isEqualTo(1);
+        assertThat(wireGuardSetupCount()).isEqualTo(1);
 
         routeDevice = "eth0";
         tunnel.reconcile();
-        assertThat(configureCount()).isEqualTo(2);
+        assertThat(wireGuardSetupCount()).isEqualTo(2);
 
         routeDevice = "belay0";
         tunnel.reconcile();
-        assertThat(configureCount()).isEqualTo(2);
+        assertThat(wireGuardSetupCount()).isEqualTo(2);
     }
 
     /**
@@ -143,16 +143,16 @@ class LocalTunnelTest {
     void ignoresProbeReplyThatBypassesTunnel() throws IOException {
         writePlan(false);
         try (var peerSocket = new ServerSocket(0, 5, InetAddress.getByName(PEER_ADDRESS))) {
-            var tunnel = tunnel(freePort(), peerSocket.getLocalPort());
+            var tunnel = newTunnel(freePort(), peerSocket.getLocalPort());
             tunnel.start();
             tunnel.reconcile();
 
             routeDevice = "eth0";
-            tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+            tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
             assertThat(tunnel.nodeKey(ALPHA, 1, true)).map(NodeKey::sendsEncrypted).contains(false);
 
             routeDevice = "belay0";
-            tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+            tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
             assertThat(tunnel.nodeKey(ALPHA, 1, true)).map(NodeKey::sendsEncrypted).contains(true);
         }
     }
@@ -164,21 +164,21 @@ class LocalTunnelTest {
     @Test
     void rotatesKeyOnlyAfterPeersHadTimeToReadNextKey() throws IOException {
         writePlan(true);
-        var tunnel = tunnel();
+        var tunnel = newTunnel();
         tunnel.start();
-        tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of(ALPHA)), PEERS, true);
+        tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of(ALPHA)), PEERS, true);
         var initialKey = tunnel.nodeKey(ALPHA, 1, true);
         assertThat(initialKey.flatMap(NodeKey::nextKey)).isPresent();
 
         var stateWithNextKey = encryptionState(initialKey, List.of());
         for (int i = 0; i < 100; i++) {
-            tunnel.advance(ALPHA, stateWithNextKey, PEERS, i % 10 != 0);
+            tunnel.advanceConfiguration(ALPHA, stateWithNextKey, PEERS, i % 10 != 0);
         }
         assertThat(tunnel.nodeKey(ALPHA, 1, true).map(NodeKey::key))
                 .isEqualTo(initialKey.map(NodeKey::key));
 
         for (int i = 0; i < 20; i++) {
-            tunnel.advance(ALPHA, stateWithNextKey, PEERS, true);
+            tunnel.advanceConfiguration(ALPHA, stateWithNextKey, PEERS, true);
         }
         assertThat(tunnel.nodeKey(ALPHA, 1, true).map(NodeKey::key))
                 .isEqualTo(initialKey.flatMap(NodeKey::nextKey));
@@ -189,7 +189,7 @@ class LocalTunnelTest {
     void removesLeftoverTunnelWhenNoPlanExists() {
         arePortsClosed = true;
 
-        var tunnel = tunnel();
+        var tunnel = newTunnel();
         tunnel.start();
         tunnel.reconcile();
 
@@ -203,7 +203,7 @@ class LocalTunnelTest {
         writePlan(true);
         Files.writeString(directory.resolve(file), "damaged");
 
-        var tunnel = tunnel();
+        var tunnel = newTunnel();
         tunnel.start();
         tunnel.reconcile();
 
@@ -212,13 +212,13 @@ class LocalTunnelTest {
 
     @Test
     void singleNodeEncryptsTrafficOnlyWhileEncryptionIsEnabled() {
-        var tunnel = tunnel();
+        var tunnel = newTunnel();
         tunnel.start();
-        tunnel.advance(
+        tunnel.advanceConfiguration(
                 ALPHA, new EncryptionState(9, true, true, List.of(), List.of()), List.of(), true);
         assertThat(tunnel.nodeKey(ALPHA, 0, true)).map(NodeKey::sendsEncrypted).contains(true);
 
-        tunnel.advance(
+        tunnel.advanceConfiguration(
                 ALPHA,
                 new EncryptionState(10, false, false, List.of(), List.of()),
                 List.of(),
@@ -230,17 +230,17 @@ class LocalTunnelTest {
     @Test
     void tearDownOpensPortsAndClearsPlan() throws IOException {
         writePlan(true);
-        var tunnel = tunnel();
+        var tunnel = newTunnel();
         tunnel.start();
         tunnel.reconcile();
         assertThat(arePortsClosed).isTrue();
 
         tunnel.tearDown();
         tunnel.reconcile();
-        tunnel.advance(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
+        tunnel.advanceConfiguration(ALPHA, encryptionState(Optional.empty(), List.of()), PEERS, true);
 
         assertThat(arePortsClosed).isFalse();
-        assertThat(configureCount()).isEqualTo(1);
+        assertThat(wireGuardSetupCount()).isEqualTo(1);
         assertThat(TunnelPlan.read(directory.resolve("peers"))).isEqualTo(TunnelPlan.NONE);
     }
 }

@@ -17,7 +17,7 @@ class TunnelFirewallTest {
                     new TreeSet<>(List.of(7350, 7360)));
 
     /** The rule sets passed to the fake nft. */
-    private final List<String> submittedRules = new ArrayList<>();
+    private final List<String> rulesetsSentToNft = new ArrayList<>();
 
     private boolean areRulesInstalled;
     private boolean nftSucceeds = true;
@@ -27,7 +27,7 @@ class TunnelFirewallTest {
     void allowsClusterPortsOnlyThroughTunnel() {
         var firewall = new TunnelFirewall((_, _) -> new SystemTools.Result(true, ""), PORTS);
 
-        assertThat(firewall.rules())
+        assertThat(firewall.buildRules())
                 .contains(
                         "iifname { \"lo\", \"belay0\" } accept\n    tcp dport { 7350, 7360 } accept\n    tcp dport { 7355, 7356 } drop")
                 .contains("\n    udp dport 7359 drop", "meta skuid != 0 udp dport 7359 drop")
@@ -35,10 +35,10 @@ class TunnelFirewallTest {
                         "ip daddr 10.0.0.11 tcp dport \\d+-\\d+ tcp flags & \\(syn \\| ack\\) == syn drop");
     }
 
-    private TunnelFirewall firewall() {
+    private TunnelFirewall newFirewall() {
         return new TunnelFirewall(
                 (rules, _) -> {
-                    submittedRules.add(rules);
+                    rulesetsSentToNft.add(rules);
                     areRulesInstalled =
                             nftSucceeds ? rules.contains("chain in") : areRulesInstalled;
                     return new SystemTools.Result(nftSucceeds, "not permitted");
@@ -50,44 +50,44 @@ class TunnelFirewallTest {
     @Test
     void reportsPortsAsOpenWhenNftFails() {
         nftSucceeds = false;
-        var firewall = firewall();
+        var firewall = newFirewall();
 
         firewall.closePorts();
 
-        assertThat(submittedRules).hasSize(1);
+        assertThat(rulesetsSentToNft).hasSize(1);
         assertThat(firewall.arePortsClosed()).isFalse();
     }
 
     /** The kernel keeps the rules when the node restarts, for example during an update. */
     @Test
     void detectsPortsClosedByPreviousProcess() {
-        firewall().closePorts();
+        newFirewall().closePorts();
 
-        assertThat(firewall().arePortsClosed()).isTrue();
+        assertThat(newFirewall().arePortsClosed()).isTrue();
     }
 
     @Test
     void reinstallsRulesAfterRemovalOrAddressChange() {
-        var firewall = firewall();
+        var firewall = newFirewall();
         firewall.closePorts();
         firewall.closePorts();
-        assertThat(submittedRules).as("while nothing changes").hasSize(1);
+        assertThat(rulesetsSentToNft).as("while nothing changes").hasSize(1);
 
         areRulesInstalled = false;
         firewall.closePorts();
-        assertThat(submittedRules).hasSize(2);
+        assertThat(rulesetsSentToNft).hasSize(2);
 
         address = "10.0.0.12";
         firewall.closePorts();
-        assertThat(submittedRules).hasSize(3);
-        assertThat(submittedRules.getLast()).contains("10.0.0.12");
+        assertThat(rulesetsSentToNft).hasSize(3);
+        assertThat(rulesetsSentToNft.getLast()).contains("10.0.0.12");
     }
 
     /** The process that closed the ports terminated before it could reopen them. */
     @Test
     void retriesOpeningPortsUntilSuccessful() {
-        firewall().closePorts();
-        var restartedFirewall = firewall();
+        newFirewall().closePorts();
+        var restartedFirewall = newFirewall();
         nftSucceeds = false;
         restartedFirewall.openPorts();
         assertThat(restartedFirewall.arePortsClosed()).isTrue();
@@ -96,6 +96,6 @@ class TunnelFirewallTest {
         restartedFirewall.openPorts();
         assertThat(restartedFirewall.arePortsClosed()).isFalse();
         restartedFirewall.openPorts();
-        assertThat(submittedRules).as("close, failed open, successful open").hasSize(3);
+        assertThat(rulesetsSentToNft).as("close, failed open, successful open").hasSize(3);
     }
 }

@@ -36,7 +36,7 @@ class TunnelKeyTest {
     }
 
     @Test
-    void restrictsFilePermissionsAndOmitsKeyFromToString() throws IOException {
+    void doesNotExposePrivateKey() throws IOException {
         var file = directory.resolve("tunnel/key");
         var key = TunnelKey.loadOrCreate(file);
 

@@ -44,17 +44,17 @@ class TunnelPlanTest {
                         List.of(nodeKey(BRAVO, false, false), nodeKey(CHARLIE, false, false)),
                         List.of());
 
-        var receiveOnlyPlan = TunnelPlan.NONE.advance(state, PEERS, List.of());
+        var receiveOnlyPlan = TunnelPlan.NONE.nextPlan(state, PEERS, List.of());
         assertThat(receiveOnlyPlan)
                 .isEqualTo(
                         new TunnelPlan(
                                 3, List.of(peer(BRAVO, false), peer(CHARLIE, false)), false));
 
-        var sendingPlan = receiveOnlyPlan.advance(state, PEERS, List.of(key(BRAVO)));
+        var sendingPlan = receiveOnlyPlan.nextPlan(state, PEERS, List.of(key(BRAVO)));
         assertThat(sendingPlan.peers()).containsExactly(peer(BRAVO, true), peer(CHARLIE, false));
 
         // A peer that temporarily stops replying does not cause a fallback to plaintext.
-        assertThat(sendingPlan.advance(state, PEERS, List.of())).isEqualTo(sendingPlan);
+        assertThat(sendingPlan.nextPlan(state, PEERS, List.of())).isEqualTo(sendingPlan);
     }
 
     @Test
@@ -67,7 +67,7 @@ class TunnelPlanTest {
                         List.of(nodeKey(BRAVO, true, false), nodeKey(CHARLIE, true, true)),
                         List.of());
 
-        assertThat(TunnelPlan.NONE.advance(state, PEERS, List.of()))
+        assertThat(TunnelPlan.NONE.nextPlan(state, PEERS, List.of()))
                 .isEqualTo(
                         new TunnelPlan(9, List.of(peer(BRAVO, true), peer(CHARLIE, true)), true));
     }
@@ -80,7 +80,7 @@ class TunnelPlanTest {
     void firstNodeKeepsPortsOpenUntilAllNodesEncrypt() {
         var encryptionRequested = new EncryptionState(1, true, false, List.of(), List.of());
 
-        assertThat(TunnelPlan.BOOTSTRAP.advance(encryptionRequested, List.of(BRAVO), List.of()))
+        assertThat(TunnelPlan.BOOTSTRAP.nextPlan(encryptionRequested, List.of(BRAVO), List.of()))
                 .isEqualTo(new TunnelPlan(1, List.of(), false));
     }
 
@@ -95,7 +95,7 @@ class TunnelPlanTest {
                         List.of(nodeKey(BRAVO, true, true), nodeKey(CHARLIE, true, false)),
                         List.of());
 
-        var portsOpenPlan = initialPlan.advance(onePeerClosed, PEERS, List.of());
+        var portsOpenPlan = initialPlan.nextPlan(onePeerClosed, PEERS, List.of());
         assertThat(portsOpenPlan.portsClosed()).isFalse();
         assertThat(portsOpenPlan.peers()).allMatch(TunnelPeer::sendEncrypted);
 
@@ -106,7 +106,7 @@ class TunnelPlanTest {
                         false,
                         List.of(nodeKey(BRAVO, true, false), nodeKey(CHARLIE, true, false)),
                         List.of());
-        var plaintextPlan = portsOpenPlan.advance(allPeersOpen, PEERS, List.of());
+        var plaintextPlan = portsOpenPlan.nextPlan(allPeersOpen, PEERS, List.of());
         // The node still accepts encrypted traffic from its peers.
         assertThat(plaintextPlan.peers()).hasSize(2).noneMatch(TunnelPeer::sendEncrypted);
 
@@ -117,7 +117,7 @@ class TunnelPlanTest {
                         false,
                         List.of(nodeKey(BRAVO, false, false), nodeKey(CHARLIE, false, false)),
                         List.of());
-        assertThat(plaintextPlan.advance(encryptionOff, PEERS, List.of()).peers()).isEmpty();
+        assertThat(plaintextPlan.nextPlan(encryptionOff, PEERS, List.of()).peers()).isEmpty();
     }
 
     @Test
@@ -130,7 +130,7 @@ class TunnelPlanTest {
                         List.of(nodeKey(BRAVO, true, true), nodeKey(CHARLIE, true, true)),
                         List.of());
 
-        assertThat(TunnelPlan.NONE.advance(state, List.of(BRAVO), List.of()).peers())
+        assertThat(TunnelPlan.NONE.nextPlan(state, List.of(BRAVO), List.of()).peers())
                 .containsExactly(peer(BRAVO, true));
     }
 
@@ -148,11 +148,11 @@ class TunnelPlanTest {
                                 peer(BRAVO, true),
                                 new TunnelPeer("charlie", "10.0.0.13", key(CHARLIE), true)),
                         true);
-        var bravoKey = nodeKey(BRAVO, true, true);
+        var bravoEntry = nodeKey(BRAVO, true, true);
 
         assertThat(
                         plan.removedPeers(
-                                new EncryptionState(9, true, true, List.of(bravoKey), List.of()),
+                                new EncryptionState(9, true, true, List.of(bravoEntry), List.of()),
                                 List.of(BRAVO)))
                 .containsExactly(CHARLIE);
         assertThat(
@@ -162,7 +162,7 @@ class TunnelPlanTest {
                                         true,
                                         true,
                                         List.of(
-                                                bravoKey,
+                                                bravoEntry,
                                                 new NodeKey(
                                                         delta,
                                                         "10.0.0.13",
@@ -180,7 +180,7 @@ class TunnelPlanTest {
         var state =
                 new EncryptionState(2, true, false, List.of(nodeKey(BRAVO, true, true)), List.of());
 
-        assertThat(joinPlan.advance(state, PEERS, List.of()))
+        assertThat(joinPlan.nextPlan(state, PEERS, List.of()))
                 .isEqualTo(new TunnelPlan(2, joinPlan.peers(), true));
     }
 
@@ -188,7 +188,7 @@ class TunnelPlanTest {
     @Test
     void switchesToNextKeyOncePeerUsesIt() {
         var nextKey = "N".repeat(43) + "=";
-        var bravoKey = nodeKey(BRAVO, true, true);
+        var bravoEntry = nodeKey(BRAVO, true, true);
         var state =
                 new EncryptionState(
                         9,
@@ -197,14 +197,14 @@ class TunnelPlanTest {
                         List.of(
                                 new NodeKey(
                                         BRAVO,
-                                        bravoKey.address(),
-                                        bravoKey.key(),
+                                        bravoEntry.address(),
+                                        bravoEntry.key(),
                                         true,
                                         true,
                                         Optional.of(nextKey))),
                         List.of());
 
-        var initialPlan = TunnelPlan.NONE.advance(state, PEERS, List.of());
+        var initialPlan = TunnelPlan.NONE.nextPlan(state, PEERS, List.of());
         assertThat(initialPlan.peers())
                 .singleElement()
                 .extracting(TunnelPeer::nextKey)
@@ -213,8 +213,8 @@ class TunnelPlanTest {
 
         var rotatedPlan = initialPlan.withRotatedKeys(List.of(nextKey));
         assertThat(rotatedPlan.peers())
-                .containsExactly(new TunnelPeer("bravo", bravoKey.address(), nextKey, true));
-        assertThat(rotatedPlan.advance(state, PEERS, List.of())).isEqualTo(rotatedPlan);
+                .containsExactly(new TunnelPeer("bravo", bravoEntry.address(), nextKey, true));
+        assertThat(rotatedPlan.nextPlan(state, PEERS, List.of())).isEqualTo(rotatedPlan);
     }
 
     @Test

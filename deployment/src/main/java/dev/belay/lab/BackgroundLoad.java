@@ -18,7 +18,7 @@ import java.util.stream.Stream;
 final class BackgroundLoad {
     private static final Path PROC_STAT = Path.of("/proc/stat");
     private static final Duration SAMPLE_TIME = Duration.ofSeconds(1);
-    private static final double WARNING_THRESHOLD = 0.5;
+    private static final double WARNING_UTILIZATION = 0.5;
     private static final int IDLE_COLUMN = 3;
     private static final int IOWAIT_COLUMN = 4;
 
@@ -34,8 +34,8 @@ final class BackgroundLoad {
      * @param busy the non-idle ticks, including those stolen by a hypervisor
      */
     record Ticks(long total, long busy) {
-        static Ticks of(String stat) {
-            var fields = stat.lines().findFirst().orElse("").strip().split("\\s+");
+        static Ticks of(String procStatText) {
+            var fields = procStatText.lines().findFirst().orElse("").strip().split("\\s+");
             var columns =
                     Stream.of(fields)
                             .skip(1)
@@ -60,26 +60,26 @@ final class BackgroundLoad {
      * @param ownPids the processes to exclude
      */
     static Optional<String> warningIfHigh(Set<Long> ownPids) {
-        int processors = Runtime.getRuntime().availableProcessors();
+        int cpuCount = Runtime.getRuntime().availableProcessors();
         var before = readTicks();
         var ownCpuTimeBefore = cpuTime(ownPids);
         var startNanos = System.nanoTime();
         Shell.sleep(SAMPLE_TIME.toMillis());
-        double ownLoad =
+        double ownBusyCpus =
                 (double) cpuTime(ownPids).minus(ownCpuTimeBefore).toNanos()
                         / (System.nanoTime() - startNanos);
-        return warningFor(readTicks().utilizationSince(before) * processors - ownLoad, processors);
+        return warningFor(readTicks().utilizationSince(before) * cpuCount - ownBusyCpus, cpuCount);
     }
 
-    static Optional<String> warningFor(double busyCpus, int processors) {
-        return busyCpus < WARNING_THRESHOLD * processors
+    static Optional<String> warningFor(double busyCpus, int cpuCount) {
+        return busyCpus < WARNING_UTILIZATION * cpuCount
                 ? Optional.empty()
                 : Optional.of(
                         String.format(
                                 Locale.ROOT,
                                 "Other processes are using %.1f of this machine's %d CPUs.",
                                 busyCpus,
-                                processors));
+                                cpuCount));
     }
 
     private static Duration cpuTime(Set<Long> pids) {

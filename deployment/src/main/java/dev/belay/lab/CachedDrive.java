@@ -24,7 +24,7 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
 
     private static final Duration DETACH_TIMEOUT = Duration.ofSeconds(3);
 
-    private Path diskImage() {
+    private Path driveImage() {
         return backingMountPoint.resolve("disk.img");
     }
 
@@ -40,10 +40,10 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
         format(backingImage, "160G");
         mountBackingFileSystem();
         contents.ifPresentOrElse(
-                image -> Shell.run("mv", image.toString(), diskImage().toString()),
-                () -> format(diskImage(), "64G"));
+                image -> Shell.run("mv", image.toString(), driveImage().toString()),
+                () -> format(driveImage(), "64G"));
         Shell.run("sync", "--file-system", backingMountPoint.toString());
-        mountDisk();
+        mountDrive();
     }
 
     /**
@@ -90,12 +90,12 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
                         .strip());
     }
 
-    private void mountDisk() {
+    private void mountDrive() {
         Shell.run(
                 "mount",
                 "-o",
                 "loop,discard,noinit_itable",
-                diskImage().toString(),
+                driveImage().toString(),
                 mountPoint.toString());
     }
 
@@ -104,22 +104,22 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
         FileSystemShutdown.shutDown(backingMountPoint);
         FileSystemShutdown.shutDown(mountPoint);
         unmount();
-        detachLoopDevice(backingImage, DETACH_TIMEOUT);
+        awaitDetachOrReplaceImage(backingImage, DETACH_TIMEOUT);
         mountBackingFileSystem();
-        mountDisk();
+        mountDrive();
     }
 
     void repair() {
         Shell.tryRun("", "umount", "--lazy", mountPoint.toString());
-        detachLoopDevice(diskImage(), Duration.ZERO);
-        var fsckResult = Shell.tryRun("", "e2fsck", "-f", "-y", diskImage().toString());
+        awaitDetachOrReplaceImage(driveImage(), Duration.ZERO);
+        var fsckResult = Shell.tryRun("", "e2fsck", "-f", "-y", driveImage().toString());
         if (fsckResult.exitCode() >= FSCK_UNCORRECTED) {
             throw new LabException(
                     "cannot repair the disk at %s: %s%s"
                             .formatted(mountPoint, fsckResult.out(), fsckResult.err()));
         }
         Shell.run("sync", "--file-system", backingMountPoint.toString());
-        mountDisk();
+        mountDrive();
     }
 
     void unmount() {
@@ -130,7 +130,7 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
      * Waits for the image's loop device to be released. On timeout, replaces the image with a copy,
      * because mounting the original would reuse the loop device and its failed file system.
      */
-    private static void detachLoopDevice(Path file, Duration timeout) {
+    private static void awaitDetachOrReplaceImage(Path file, Duration timeout) {
         if (!Await.until(
                 timeout,
                 20,

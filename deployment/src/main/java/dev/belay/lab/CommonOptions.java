@@ -15,7 +15,7 @@ final class CommonOptions {
     static final String DEFAULT_LAB_NAME = "lab";
 
     @Spec(Spec.Target.MIXEE)
-    private CommandSpec spec = CommandSpec.create();
+    private CommandSpec commandSpec = CommandSpec.create();
 
     @Option(
             names = {"--name", "--lab"},
@@ -34,7 +34,7 @@ final class CommonOptions {
     }
 
     PrintWriter out() {
-        return spec.commandLine().getOut();
+        return commandSpec.commandLine().getOut();
     }
 
     ObjectNode newJsonObject() {
@@ -57,7 +57,7 @@ final class CommonOptions {
                 newJsonObject().put("name", labName).put("node", node).put("action", action), text);
     }
 
-    int printAction(String node, String action, String text, Instant killedAt) {
+    int printTimedAction(String node, String action, String text, Instant killedAt) {
         return print(
                 newJsonObject()
                         .put("name", labName)

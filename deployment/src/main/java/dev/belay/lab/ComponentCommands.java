@@ -41,8 +41,8 @@ final class ComponentCommands {
         @Override
         public Integer call() {
             var fault = ComponentFault.of(component, mode);
-            common.openLab().fail(node.name, fault);
-            return common.printAction(
+            options.openLab().injectFault(node.name, fault);
+            return options.printAction(
                     node.name,
                     "fail",
                     "the %s on %s is now broken (%s)"
@@ -66,22 +66,22 @@ final class ComponentCommands {
 
         @Override
         public Integer call() {
-            var lab = common.openLab();
-            var repaired =
+            var lab = options.openLab();
+            var repairedFaults =
                     lab.repair(
                             node.name,
                             component
                                     .map(selected -> new Component[] {selected})
                                     .orElse(Component.values()));
             if (component.isEmpty()) {
-                lab.heal(node.name);
+                lab.healNetwork(node.name);
             }
-            return common.printAction(
+            return options.printAction(
                     node.name,
                     "repair",
                     component.isEmpty()
                             ? "all components and links on " + node.name + " are repaired"
-                            : repaired.isEmpty()
+                            : repairedFaults.isEmpty()
                                     ? "the %s on %s was not broken"
                                             .formatted(component.get().label(), node.name)
                                     : "the %s on %s is repaired"

@@ -22,11 +22,11 @@ final class ComponentFaultInjector {
         lab.requirePoweredOn(node);
         var markers = lab.faultMarkers(node);
         synchronized (markers.lockFor(fault.component())) {
-            return fail(node, fault, markers);
+            return markAndInject(node, fault, markers);
         }
     }
 
-    private Instant fail(String node, ComponentFault fault, FaultMarkers markers) {
+    private Instant markAndInject(String node, ComponentFault fault, FaultMarkers markers) {
         markers.faultOf(fault.component())
                 .ifPresent(existing -> {
                     throw new LabException(
@@ -50,11 +50,11 @@ final class ComponentFaultInjector {
 
     private void inject(String node, ComponentFault fault) {
         switch (fault) {
-            case DISK_ERROR -> disks.shutDown(node);
+            case DISK_ERROR -> disks.shutDownFileSystem(node);
             case DISK_HANG -> disks.freeze(node);
             case DISK_FULL -> disks.fill(node);
             case DISK_READ_ONLY -> disks.makeReadOnly(node);
-            case UPLINK_CARRIER -> network().dropUplink(lab.state().node(node));
+            case UPLINK_CARRIER -> network().takeUplinkDown(lab.state().node(node));
             case UPLINK_SILENT -> network().blackholeUplink(lab.state().node(node));
         }
     }

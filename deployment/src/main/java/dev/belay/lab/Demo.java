@@ -39,12 +39,12 @@ public final class Demo implements Callable<Integer> {
      * The demo powers off one server three times in a minute. By default, Belay would quarantine
      * such an unreliable server.
      */
-    private static final String NO_QUARANTINE = "belay.calm.cool-down = 1s";
+    private static final String NO_QUARANTINE_SETTING = "belay.calm.cool-down = 1s";
 
     private static final Duration GUEST_TIMEOUT = Duration.ofSeconds(90);
     private static final Duration OBSERVATION_TIME = Duration.ofSeconds(2);
     private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(5);
-    private static final int LOG_LINES = 8;
+    private static final int LOG_TAIL_LINES = 8;
     private static final int MAX_LINE_LENGTH = 300;
     private static final int RECORD_COUNT = 20;
     private static final long POLL_MILLIS = 10;
@@ -52,7 +52,7 @@ public final class Demo implements Callable<Integer> {
             DateTimeFormatter.ofPattern("HH:mm:ss.SSS");
 
     @Option(names = "--keep", description = "Leave the lab running afterward.")
-    private boolean keep;
+    private boolean keepLab;
 
     @Option(
             names = {"--name", "--lab"},
@@ -68,7 +68,7 @@ public final class Demo implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        var settings = accel.configLine(this::print) + NO_QUARANTINE;
+        var settings = accel.configLine(this::print) + NO_QUARANTINE_SETTING;
         print(
                 "Belay demo: VM failover in a lab cluster of two servers and a witness on this machine.");
         print("Each node runs in its own network namespace. The VMs are real QEMU guests.");
@@ -79,21 +79,21 @@ public final class Demo implements Callable<Integer> {
                     print(
                             "The demo will be slower and may fail. For best results, run it on an idle machine.");
                 });
-        skipCleanup.set(keep);
+        skipCleanup.set(keepLab);
         Runtime.getRuntime().addShutdownHook(Thread.ofPlatform().unstarted(this::cleanUp));
         try {
             var options =
                     LabOptions.of(labName, 2, 1)
                             .withSettings(settings)
-                            .withKeepFailed(keep)
+                            .withKeepFailedLab(keepLab)
                             .withProgress(this::print);
-            run(Lab.up(keep ? options : options.boundToThisProcess()));
+            run(Lab.up(keepLab ? options : options.boundToThisProcess()));
         } catch (LabException e) {
             printDiagnostics();
             throw e;
         } finally {
             cleanUp();
-            printNextSteps();
+            printHintsIfLabKept();
         }
         return 0;
     }
@@ -113,8 +113,8 @@ public final class Demo implements Callable<Integer> {
         }
     }
 
-    private void printNextSteps() {
-        if (keep && ownedLab().isPresent()) {
+    private void printHintsIfLabKept() {
+        if (keepLab && ownedLab().isPresent()) {
             print("The lab is still up. Inspect:  belay lab status --name " + labName);
             print("                               belay vm show " + VM + " --lab " + labName);
             print("To remove it:                  belay lab down --name " + labName);
@@ -134,7 +134,7 @@ public final class Demo implements Callable<Integer> {
                 });
         for (var node : lab.get().nodes()) {
             print("Last log lines from " + node + ":");
-            lab.get().lastLogLines(node, LOG_LINES).forEach(line -> print("    " + truncate(line)));
+            lab.get().lastLogLines(node, LOG_TAIL_LINES).forEach(line -> print("    " + truncate(line)));
         }
     }
 
@@ -173,12 +173,12 @@ public final class Demo implements Callable<Integer> {
                     "A test client is sending a request to the VM at "
                             + guest.address()
                             + " every 50 ms.");
-            var original = requireSingleQemu(lab);
+            var originalQemu = requireSingleQemu(lab);
             print(
                     "The VM is running on "
-                            + original.node()
+                            + originalQemu.node()
                             + " (QEMU PID "
-                            + original.pid()
+                            + originalQemu.pid()
                             + ").");
             await("the disk to be mirrored", GUEST_TIMEOUT, () -> mirrorServer(lab).isPresent());
             print(
@@ -194,17 +194,17 @@ public final class Demo implements Callable<Integer> {
             print(
                     statsBeforeCut.replies()
                             + " replies received so far. Cutting power to "
-                            + original.node()
+                            + originalQemu.node()
                             + ".");
-            cutPowerAndReportFailover(lab, client, original);
+            cutPowerAndReportFailover(lab, client, originalQemu);
             print(
                     "Test records on disk after the failover: "
                             + records.count()
                             + " of "
                             + RECORD_COUNT
                             + ".");
-            print("Powering " + original.node() + " back on.");
-            lab.start(original.node());
+            print("Powering " + originalQemu.node() + " back on.");
+            lab.start(originalQemu.node());
         }
         lab.awaitReady(GUEST_TIMEOUT);
         lab.delete("/api/v1/vms/" + VM + "?force=true");
@@ -222,35 +222,35 @@ public final class Demo implements Callable<Integer> {
                 .map(JsonNode::asText);
     }
 
-    private void cutPowerAndReportFailover(Lab lab, EchoClient client, Lab.Qemu original) {
+    private void cutPowerAndReportFailover(Lab lab, EchoClient client, Lab.Qemu originalQemu) {
         var repliesBeforeCut = client.stats().replies();
-        var killedAt = lab.kill(original.node());
-        client.markFault(killedAt);
+        var powerCutAt = lab.cutPower(originalQemu.node());
+        client.markFault(powerCutAt);
         print(
                 "Server "
-                        + original.node()
+                        + originalQemu.node()
                         + " lost power at "
-                        + formatTime(killedAt)
+                        + formatTime(powerCutAt)
                         + ": its links are down and all its processes were killed.");
         await("the VM to restart", GUEST_TIMEOUT, () -> !lab.qemus(VM).isEmpty());
-        var replacement = requireSingleQemu(lab);
-        var launchedAt = replacement.startedAt();
+        var newQemu = requireSingleQemu(lab);
+        var launchedAt = newQemu.startedAt();
         print(
                 "The VM restarted on "
-                        + replacement.node()
+                        + newQemu.node()
                         + " (QEMU PID "
-                        + replacement.pid()
+                        + newQemu.pid()
                         + "). The guest is booting.");
         await("a reply", GUEST_TIMEOUT, () -> client.stats().firstReplyAfterFault().isPresent());
         var stats = client.stats();
         var firstReplyAt = stats.firstReplyAfterFault().orElseThrow();
-        print("The guest is responding again, now on " + replacement.node() + ".");
+        print("The guest is responding again, now on " + newQemu.node() + ".");
         Shell.sleep(OBSERVATION_TIME.toMillis());
         stats = client.stats();
-        printTimeline(lab, killedAt);
+        printTimeline(lab, powerCutAt);
         print(
                 "Time from power cut until the new QEMU process was launched: "
-                        + formatSeconds(killedAt, launchedAt));
+                        + formatSeconds(powerCutAt, launchedAt));
 
         print(
                 "Replies: "
@@ -284,8 +284,8 @@ public final class Demo implements Callable<Integer> {
         return qemus.getFirst();
     }
 
-    private void printTimeline(Lab lab, Instant killedAt) {
-        var report = latestFailoverReport(lab);
+    private void printTimeline(Lab lab, Instant powerCutAt) {
+        var report = awaitFailoverReport(lab);
         if (report.isEmpty()) {
             print("(No failover report is available.)");
             return;
@@ -301,7 +301,7 @@ public final class Demo implements Callable<Integer> {
         for (var step : failover.path("steps")) {
             var at = parseInstant(step.path("at"));
             var elapsed =
-                    at.map(time -> "+" + Duration.between(killedAt, time).toMillis() + " ms")
+                    at.map(time -> "+" + Duration.between(powerCutAt, time).toMillis() + " ms")
                             .orElse("(+" + step.path("afterMs").asText() + " ms)");
             var duration = step.path("tookMs");
             printRow(
@@ -319,7 +319,7 @@ public final class Demo implements Callable<Integer> {
     }
 
     /** Polls for the report, which may appear only after the guest responds again. */
-    private static Optional<JsonNode> latestFailoverReport(Lab lab) {
+    private static Optional<JsonNode> awaitFailoverReport(Lab lab) {
         var deadline = TimeMark.after(REPORT_TIMEOUT);
         do {
             var response = lab.get("/api/v1/vms/" + VM + "/failovers");

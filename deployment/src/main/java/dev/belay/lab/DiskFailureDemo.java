@@ -9,7 +9,7 @@ record DiskFailureDemo(Lab lab, Consumer<String> output) {
     private static final String VM = "db";
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(5);
-    private static final int RECORD_COUNT = 10;
+    private static final int RECORDS_PER_BATCH = 10;
     private static final long POLL_MILLIS = 50;
 
     void run() {
@@ -23,21 +23,21 @@ record DiskFailureDemo(Lab lab, Consumer<String> output) {
                                 .withDisk(TestVm.Disk.MIRRORED)
                                 .withBootTimeout(TIMEOUT));
         await("the disk to be mirrored", () -> !vmField("secondary").isEmpty());
-        var server = vmField("primary");
-        var records = new GuestRecords(guest.address());
-        records.append(RECORD_COUNT);
+        var failingServer = vmField("primary");
+        var diskRecords = new GuestRecords(guest.address());
+        diskRecords.append(RECORDS_PER_BATCH);
         try (var client = new SteadyClient(guest.address(), REQUEST_INTERVAL)) {
-            lab.fail(server, ComponentFault.DISK_ERROR);
+            lab.injectFault(failingServer, ComponentFault.DISK_ERROR);
             output.accept(
                     "The disk in "
-                            + server
+                            + failingServer
                             + " has failed: every read and write returns an error.");
-            records.append(RECORD_COUNT);
+            diskRecords.append(RECORDS_PER_BATCH);
             await(
                     "the VM to migrate off the degraded server",
-                    () -> !vmField("primary").equals(server));
-            records.append(RECORD_COUNT);
-            var stats = client.awaitSettledStats();
+                    () -> !vmField("primary").equals(failingServer));
+            diskRecords.append(RECORDS_PER_BATCH);
+            var stats = client.awaitMoreReplies();
             if (!stats.isErrorFree()) {
                 throw new LabException(
                         "the client lost its connection or got an incorrect reply: " + stats);
@@ -47,10 +47,10 @@ record DiskFailureDemo(Lab lab, Consumer<String> output) {
                             .formatted(
                                     vmField("primary"),
                                     stats.longestWait().toMillis(),
-                                    records.count(),
-                                    3 * RECORD_COUNT));
+                                    diskRecords.count(),
+                                    3 * RECORDS_PER_BATCH));
         }
-        lab.repair(server, ComponentFault.Component.DISK);
+        lab.repair(failingServer, ComponentFault.Component.DISK);
     }
 
     private String vmField(String field) {

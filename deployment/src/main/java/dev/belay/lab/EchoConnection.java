@@ -32,14 +32,14 @@ final class EchoConnection implements GuestConnection {
     }
 
     @Override
-    public boolean exchange(long sequence) throws IOException {
-        var line = "line " + sequence;
+    public boolean sendAndCheckReply(long sequenceNumber) throws IOException {
+        var line = "line " + sequenceNumber;
         socket.getOutputStream().write((line + "\n").getBytes(US_ASCII));
         var reply = in.readLine();
         if (reply == null) {
             throw new IOException("the guest closed the connection");
         }
-        return reply.equals(sequence + " " + line);
+        return reply.equals(sequenceNumber + " " + line);
     }
 
     @Override

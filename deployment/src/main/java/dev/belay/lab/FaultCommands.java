@@ -13,7 +13,7 @@ final class FaultCommands {
     private FaultCommands() {}
 
     abstract static class NodeFaultCommand implements Callable<Integer> {
-        @Mixin CommonOptions common = new CommonOptions();
+        @Mixin CommonOptions options = new CommonOptions();
         @Mixin CommonOptions.NodeArgument node = new CommonOptions.NodeArgument();
     }
 
@@ -32,17 +32,17 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            var lab = common.openLab();
+            var lab = options.openLab();
             if (processesOnly) {
                 var faultTime = lab.killProcesses(node.name);
-                return common.printAction(
+                return options.printTimedAction(
                         node.name,
                         "kill-process",
                         "all processes on " + node.name + " killed",
                         faultTime);
             }
-            var faultTime = lab.kill(node.name);
-            return common.printAction(
+            var faultTime = lab.cutPower(node.name);
+            return options.printTimedAction(
                     node.name, "kill", "power to " + node.name + " cut", faultTime);
         }
     }
@@ -57,8 +57,8 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            var faultTime = common.openLab().shutDown(node.name);
-            return common.printAction(node.name, "shutdown", node.name + " shut down", faultTime);
+            var faultTime = options.openLab().shutDown(node.name);
+            return options.printTimedAction(node.name, "shutdown", node.name + " shut down", faultTime);
         }
     }
 
@@ -77,9 +77,9 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            var lab = common.openLab();
-            var faultTime = noRestart ? lab.crashWithoutRestart(node.name) : lab.crash(node.name);
-            return common.printAction(
+            var lab = options.openLab();
+            var faultTime = noRestart ? lab.crashWithoutRestart(node.name) : lab.crashNodeProcess(node.name);
+            return options.printTimedAction(
                     node.name, "crash", "JVM on " + node.name + " killed", faultTime);
         }
     }
@@ -89,8 +89,8 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            common.openLab().pause(node.name);
-            return common.printAction(
+            options.openLab().pause(node.name);
+            return options.printAction(
                     node.name, "pause", "all processes on " + node.name + " paused");
         }
     }
@@ -100,8 +100,8 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            common.openLab().resume(node.name);
-            return common.printAction(
+            options.openLab().resume(node.name);
+            return options.printAction(
                     node.name, "resume", "all processes on " + node.name + " resumed");
         }
     }
@@ -130,8 +130,8 @@ final class FaultCommands {
         @Override
         public Integer call() {
             if (peer.isPresent()) {
-                common.openLab().cut(node.name, peer.get(), direction);
-                return common.printAction(
+                options.openLab().cutNetwork(node.name, peer.get(), direction);
+                return options.printAction(
                         node.name,
                         "cut",
                         switch (direction) {
@@ -150,8 +150,8 @@ final class FaultCommands {
                                             + " are cut off from each other; other nodes are unaffected";
                         });
             }
-            common.openLab().cut(node.name, direction);
-            return common.printAction(
+            options.openLab().cutNetwork(node.name, direction);
+            return options.printAction(
                     node.name,
                     "cut",
                     switch (direction) {
@@ -171,8 +171,8 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            common.openLab().heal(node.name);
-            return common.printAction(
+            options.openLab().healNetwork(node.name);
+            return options.printAction(
                     node.name, "heal", "the cluster link on " + node.name + " is restored");
         }
     }
@@ -203,8 +203,8 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            common.openLab().flap(node.name, interval, duration);
-            return common.printAction(
+            options.openLab().flap(node.name, interval, duration);
+            return options.printAction(
                     node.name,
                     "flap",
                     "the cluster link on " + node.name + " has stopped flapping and is restored");
@@ -229,8 +229,8 @@ final class FaultCommands {
 
         @Override
         public Integer call() {
-            common.openLab().shiftClock(node.name, offset);
-            return common.printAction(
+            options.openLab().shiftClock(node.name, offset);
+            return options.printAction(
                     node.name,
                     "clock",
                     "the clock on " + node.name + " is offset by " + offset.toSeconds() + " s");

@@ -11,7 +11,7 @@ public interface GuestConnection extends AutoCloseable {
      * @return whether the reply is correct
      * @throws IOException if the connection is lost
      */
-    boolean exchange(long sequence) throws IOException;
+    boolean sendAndCheckReply(long sequence) throws IOException;
 
     @Override
     void close() throws IOException;

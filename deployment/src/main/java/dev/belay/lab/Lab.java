@@ -28,13 +28,13 @@ import java.util.function.Function;
  * of processes may {@link #open} and control it. A lab requires root.
  */
 public final class Lab implements AutoCloseable {
-    private final LabHandle lab;
+    private final LabHandle handle;
 
-    private Lab(LabHandle lab) {
-        this.lab = lab;
+    private Lab(LabHandle handle) {
+        this.handle = handle;
     }
 
-    /** The traffic that {@link #cut} drops, as seen from the node. */
+    /** The traffic that {@link #cutNetwork} drops, as seen from the node. */
     public enum Direction {
         IN,
         OUT,
@@ -79,14 +79,14 @@ public final class Lab implements AutoCloseable {
         var store = new LabStore(home);
         LabPlan.requireValidLabName(name);
         if (store.read(name).isEmpty()) {
-            throw store.notFound(name);
+            throw store.notFoundError(name);
         }
         return new Lab(new LabHandle(store, name, _ -> {}));
     }
 
     /** Returns a handle to the same lab that reports progress to the given listener. */
     public Lab withProgress(LabOptions.ProgressListener progress) {
-        return new Lab(new LabHandle(lab.store(), lab.name(), progress));
+        return new Lab(new LabHandle(handle.store(), handle.name(), progress));
     }
 
     /** Returns the names of all labs in the given home directory. */
@@ -103,7 +103,7 @@ public final class Lab implements AutoCloseable {
 
     /** Removes the lab's processes, namespaces, bridges and files. This method is idempotent. */
     public void down() {
-        new LabLifecycle(lab).down();
+        new LabLifecycle(handle).down();
     }
 
     @Override
@@ -123,20 +123,20 @@ public final class Lab implements AutoCloseable {
     // --- inspection ---
 
     public String name() {
-        return lab.name();
+        return handle.name();
     }
 
     public Path directory() {
-        return lab.directory();
+        return handle.directory();
     }
 
     /** Returns the directory that simulates shared storage for all servers. */
     public Path sharedDirectory() {
-        return lab.sharedDirectory();
+        return handle.sharedDirectory();
     }
 
-    public Path log(String node) {
-        return nodeFiles(node).log();
+    public Path logFile(String node) {
+        return nodeFiles(node).logFile();
     }
 
     /** Returns a node's data directory, which survives power cuts. */
@@ -150,8 +150,8 @@ public final class Lab implements AutoCloseable {
         return files.diskMountPoint().orElseGet(files::dataDirectory);
     }
 
-    public Path config(String node) {
-        return nodeFiles(node).config();
+    public Path configFile(String node) {
+        return nodeFiles(node).configFile();
     }
 
     /**
@@ -159,7 +159,7 @@ public final class Lab implements AutoCloseable {
      * file.
      */
     public List<String> nodeCommand() {
-        return lab.state().program();
+        return handle.state().nodeCommand();
     }
 
     public List<String> lastLogLines(String node, int count) {
@@ -174,25 +174,25 @@ public final class Lab implements AutoCloseable {
      * @return the directory, or empty if that environment variable is not set
      */
     public Optional<Path> saveLogs(String label) {
-        return LabLogs.save(lab, label);
+        return LabLogs.save(handle, label);
     }
 
     private NodeFiles nodeFiles(String node) {
-        return lab.files(lab.state().node(node).name());
+        return handle.files(handle.state().node(node).name());
     }
 
     /** Returns the names of all nodes, servers first. */
     public List<String> nodes() {
-        return lab.nodes();
+        return handle.nodes();
     }
 
     public List<String> servers() {
-        return lab.servers();
+        return handle.servers();
     }
 
     /** Returns a node's network namespace, for {@code ip netns exec}. */
     public String namespace(String node) {
-        return LabPlan.namespace(name(), lab.state().node(node).name());
+        return LabPlan.namespace(name(), handle.state().node(node).name());
     }
 
     /**
@@ -204,23 +204,23 @@ public final class Lab implements AutoCloseable {
     }
 
     public String clusterAddress(String node) {
-        return lab.state().node(node).clusterAddress();
+        return handle.state().node(node).clusterAddress();
     }
 
-    public URI api(String node) {
-        return lab.state().node(node).api();
+    public URI apiUri(String node) {
+        return handle.state().node(node).api();
     }
 
     /** Returns the API URIs of all nodes that are powered on. */
-    public List<URI> apis() {
-        return lab.apis();
+    public List<URI> apiUris() {
+        return handle.apiUris();
     }
 
     /**
      * Sends a GET request to any responding node, and returns empty if the resource is not found.
      */
     public Optional<JsonNode> get(String path) {
-        return LabApi.get(apis(), path);
+        return LabApi.get(apiUris(), path);
     }
 
     /**
@@ -229,20 +229,20 @@ public final class Lab implements AutoCloseable {
      * @throws LabException if no node accepts it
      */
     public JsonNode post(String path) {
-        return LabApi.post(apis(), path, LabStore.JSON.createObjectNode());
+        return LabApi.post(apiUris(), path, LabStore.JSON.createObjectNode());
     }
 
     /** Sends a DELETE request to any responding node. A missing resource counts as success. */
     public void delete(String path) {
-        LabApi.delete(apis(), path);
+        LabApi.delete(apiUris(), path);
     }
 
     public LabStatus status() {
-        return new LabInspector(lab).status();
+        return new LabInspector(handle).status();
     }
 
     public List<Long> processIds(String node) {
-        return lab.processes(lab.state().node(node).name()).all().stream()
+        return handle.processes(handle.state().node(node).name()).listProcesses().stream()
                 .map(NodeProcesses.ProcessInfo::pid)
                 .toList();
     }
@@ -252,19 +252,19 @@ public final class Lab implements AutoCloseable {
      * reports.
      */
     public List<Qemu> qemus(String vm) {
-        return new LabGuests(lab).qemus(vm);
+        return new LabGuests(handle).qemus(vm);
     }
 
     /** Returns a VM's QEMU processes, except those suspended by SIGSTOP. */
-    public List<Qemu> runningQemus(String vm) {
-        return new LabGuests(lab).runningQemus(vm);
+    public List<Qemu> unpausedQemus(String vm) {
+        return new LabGuests(handle).unpausedQemus(vm);
     }
 
     /**
      * Returns the tap devices through which the server's packet filter currently allows guests to
      * send.
      */
-    public List<String> openTaps(String server) {
+    public List<String> unblockedTaps(String server) {
         return LabNetwork.openTaps(namespace(server));
     }
 
@@ -279,11 +279,11 @@ public final class Lab implements AutoCloseable {
      * @throws LabException on timeout; the message includes the last log lines of each unready node
      */
     public void awaitReady(Duration timeout) {
-        new LabInspector(lab).awaitReady(timeout);
+        new LabInspector(handle).awaitReady(timeout);
     }
 
     public void awaitReady(String node, Duration timeout) {
-        new LabInspector(lab).awaitReady(List.of(node), timeout);
+        new LabInspector(handle).awaitReady(List.of(node), timeout);
     }
 
     /**
@@ -291,13 +291,13 @@ public final class Lab implements AutoCloseable {
      * waiting.
      */
     public void awaitLockstep(String vm, Duration timeout) {
-        new LabGuests(lab).awaitLockstep(vm, timeout);
+        new LabGuests(handle).awaitLockstep(vm, timeout);
     }
 
     // --- faults ---
 
     private LabFaults faults() {
-        return new LabFaults(lab);
+        return new LabFaults(handle);
     }
 
     /**
@@ -306,8 +306,8 @@ public final class Lab implements AutoCloseable {
      *
      * @return the time just before the links dropped
      */
-    public Instant kill(String node) {
-        return faults().kill(node);
+    public Instant cutPower(String node) {
+        return faults().cutPower(node);
     }
 
     /**
@@ -335,13 +335,13 @@ public final class Lab implements AutoCloseable {
      *
      * @return the time just before the signal
      */
-    public Instant crash(String node) {
-        return faults().crash(node);
+    public Instant crashNodeProcess(String node) {
+        return faults().crashJvm(node);
     }
 
-    /** Like {@link #crash}, but the JVM stays down until {@link #start} is called. */
+    /** Like {@link #crashNodeProcess}, but the JVM stays down until {@link #start} is called. */
     public Instant crashWithoutRestart(String node) {
-        return faults().crashWithoutRestart(node);
+        return faults().crashJvmWithoutRestart(node);
     }
 
     /** Sends SIGSTOP to all of a node's processes: the JVM, QEMUs and storage daemons. */
@@ -358,13 +358,13 @@ public final class Lab implements AutoCloseable {
      * Silently drops a node's packets on the cluster network. Repeated calls add up. Like a broken
      * cable, the fault persists across a power cut.
      */
-    public void cut(String node, Direction direction) {
-        faults().cut(node, direction);
+    public void cutNetwork(String node, Direction direction) {
+        faults().cutNetwork(node, direction);
     }
 
-    /** Like {@link #cut(String, Direction)}, but drops only the traffic between two nodes. */
-    public void cut(String node, String otherNode, Direction direction) {
-        faults().cut(node, otherNode, direction);
+    /** Like {@link #cutNetwork(String, Direction)}, but drops only the traffic between two nodes. */
+    public void cutNetwork(String node, String otherNode, Direction direction) {
+        faults().cutNetwork(node, otherNode, direction);
     }
 
     /** Drops 5% of a node's packets on the cluster network, in each direction. */
@@ -380,17 +380,17 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Undoes every {@link #cut}, {@link #addPacketLoss} and {@link #limitBandwidth} of that node.
+     * Undoes every {@link #cutNetwork}, {@link #addPacketLoss} and {@link #limitBandwidth} of that node.
      */
-    public void heal(String node) {
-        faults().heal(node);
+    public void healNetwork(String node) {
+        faults().healNetwork(node);
     }
 
     /**
-     * Returns whether each server keeps its VMs on a dedicated disk, which {@link #fail} can break.
+     * Returns whether each server keeps its VMs on a dedicated disk, which {@link #injectFault} can break.
      */
     public boolean hasDedicatedDisks() {
-        return servers().stream().allMatch(lab.disks()::hasDisk);
+        return servers().stream().allMatch(handle.disks()::hasDisk);
     }
 
     /**
@@ -399,17 +399,17 @@ public final class Lab implements AutoCloseable {
      * @return the time just before the failure
      * @throws LabException if the component is already broken or does not exist
      */
-    public Instant fail(String node, ComponentFault fault) {
-        return new ComponentFaultInjector(lab).fail(node, fault);
+    public Instant injectFault(String node, ComponentFault fault) {
+        return new ComponentFaultInjector(handle).fail(node, fault);
     }
 
     /**
-     * Undoes every {@link #fail} of the given components. A failed disk keeps its data.
+     * Undoes every {@link #injectFault} of the given components. A failed disk keeps its data.
      *
      * @return the faults that were repaired
      */
     public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
-        return new ComponentFaultInjector(lab).repair(node, List.of(components));
+        return new ComponentFaultInjector(handle).repair(node, List.of(components));
     }
 
     /**
@@ -418,7 +418,7 @@ public final class Lab implements AutoCloseable {
      * @param interval the length of each cut and of each gap between cuts, at least 100 ms
      */
     public void flap(String node, Duration interval, Duration duration) {
-        faults().flap(node, interval, duration);
+        faults().flapNetwork(node, interval, duration);
     }
 
     /**
@@ -445,7 +445,7 @@ public final class Lab implements AutoCloseable {
 
     /** Returns whether nodes can join and leave. Otherwise the lab has a static node list. */
     public boolean supportsJoining() {
-        return lab.state().joining();
+        return handle.state().supportsJoining();
     }
 
     /**
@@ -453,8 +453,8 @@ public final class Lab implements AutoCloseable {
      *
      * @throws LabException unless {@link LabOptions#withJoining} was enabled
      */
-    public String join() {
-        return new LabMembership(lab).join();
+    public String addServer() {
+        return new LabMembership(handle).join();
     }
 
     /**
@@ -462,15 +462,15 @@ public final class Lab implements AutoCloseable {
      *
      * @throws LabException if the VMs cannot be migrated, in which case the server remains a member
      */
-    public void leave(String server) {
-        new LabMembership(lab).leave(server);
+    public void removeServer(String server) {
+        new LabMembership(handle).leave(server);
     }
 
     // --- guests ---
 
     /** Creates a VM that runs the test guest and, by default, waits until the guest responds. */
     public Guest createVm(TestVm vm) {
-        return new LabGuests(lab).createVm(vm);
+        return new LabGuests(handle).createVm(vm);
     }
 
     /**
@@ -479,16 +479,16 @@ public final class Lab implements AutoCloseable {
      * @param specForAddress builds the API request body from the guest's address
      */
     public Guest createVm(String name, Function<String, ObjectNode> specForAddress) {
-        return new LabGuests(lab).create(LabPlan.requireValidVmName(name), specForAddress);
+        return new LabGuests(handle).createFromSpec(LabPlan.requireValidVmName(name), specForAddress);
     }
 
     /** Returns an address for a VM that is not created through the lab. */
     public String reserveAddress(String name) {
-        return new LabGuests(lab).reserveAddress(LabPlan.requireValidVmName(name));
+        return new LabGuests(handle).reserveAddress(LabPlan.requireValidVmName(name));
     }
 
     /** Waits until the guest responds on port 9, and returns its response. */
     public String awaitGuest(String address, Duration timeout) {
-        return new LabGuests(lab).awaitGuest(address, timeout);
+        return new LabGuests(handle).awaitGuest(address, timeout);
     }
 }

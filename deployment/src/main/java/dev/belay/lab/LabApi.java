@@ -151,7 +151,7 @@ final class LabApi {
                 var exchange = Optional.of(new Exchange(method, uri, response));
                 if (response.status() == 503) {
                     failures.add(api + ": " + excerpt(response));
-                } else if (response.isCurrent()) {
+                } else if (response.isUpToDate()) {
                     return exchange;
                 } else {
                     staleExchange = staleExchange.or(() -> exchange);

@@ -53,13 +53,13 @@ public final class LabCommand implements Runnable {
      * -1h}.
      */
     public static String[] hoistCommonOptions(String... args) {
-        int separator = List.of(args).indexOf("--");
-        if (separator < 0 || !args[0].equals("lab")) {
+        int separatorIndex = List.of(args).indexOf("--");
+        if (separatorIndex < 0 || !args[0].equals("lab")) {
             return args;
         }
-        var reordered = new ArrayList<>(List.of(args).subList(0, separator));
+        var reordered = new ArrayList<>(List.of(args).subList(0, separatorIndex));
         var positionalArgs = new ArrayList<String>();
-        for (int i = separator + 1; i < args.length; i++) {
+        for (int i = separatorIndex + 1; i < args.length; i++) {
             boolean isNameOption = args[i].equals("--name") || args[i].equals("--lab");
             if (isNameOption && i + 1 < args.length) {
                 reordered.add(args[i]);

@@ -104,7 +104,7 @@ final class LabConverters {
         }
     }
 
-    static final class FenceConverter implements ITypeConverter<FenceBehavior> {
+    static final class FenceBehaviorConverter implements ITypeConverter<FenceBehavior> {
         @Override
         public FenceBehavior convert(String text) {
             return parseEnum(FenceBehavior.class, text);

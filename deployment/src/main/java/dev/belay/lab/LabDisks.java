@@ -35,12 +35,12 @@ record LabDisks(Path labDirectory) {
      *
      * @param server the server's directory
      */
-    static Path savedImage(Path server) {
+    static Path savedImageIn(Path server) {
         return server.resolve("disk.img");
     }
 
     private Path savedImage(String server) {
-        return savedImage(labDirectory.resolve(server));
+        return savedImageIn(labDirectory.resolve(server));
     }
 
     CachedDrive drive(String server) {
@@ -153,7 +153,7 @@ record LabDisks(Path labDirectory) {
         }
     }
 
-    void shutDown(String server) {
+    void shutDownFileSystem(String server) {
         FileSystemShutdown.shutDown(mountPoint(server));
     }
 

@@ -20,20 +20,20 @@ record LabFaults(LabHandle lab) {
      *
      * @return the time just before the links dropped
      */
-    Instant kill(String node) {
+    Instant cutPower(String node) {
         return powerOff(node, false);
     }
 
     private Instant powerOff(String node, boolean flushDisk) {
         var state = lab.state();
-        var victim = state.node(node);
+        var target = state.node(node);
         if (!lab.isPoweredOn(node)) {
             throw new LabException(node + " is already off");
         }
         var network = new LabNetwork(state);
-        var killedAt = network.dropLinks(victim);
-        lab.processes(node).kill(() -> new ComponentFaultInjector(lab).thawHungDisk(node));
-        network.detachNode(victim);
+        var killedAt = network.takeLinksDown(target);
+        lab.processes(node).killAll(() -> new ComponentFaultInjector(lab).thawHungDisk(node));
+        network.detachNode(target);
         try {
             if (flushDisk) {
                 Shell.tryRun("", "sync", "--file-system", lab.disks().mountPoint(node).toString());
@@ -41,7 +41,7 @@ record LabFaults(LabHandle lab) {
                 new ComponentFaultInjector(lab).dropUnflushedWrites(node);
             }
         } finally {
-            lab.files(node).markOff();
+            lab.files(node).markPoweredOff();
         }
         return killedAt;
     }
@@ -81,7 +81,7 @@ record LabFaults(LabHandle lab) {
         return lab.processes(node).killAllExceptTunnelDaemon();
     }
 
-    Instant crash(String node) {
+    Instant crashJvm(String node) {
         lab.requirePoweredOn(node);
         var pid =
                 lab.jvmPid(node)
@@ -92,10 +92,10 @@ record LabFaults(LabHandle lab) {
         return killedAt;
     }
 
-    Instant crashWithoutRestart(String node) {
+    Instant crashJvmWithoutRestart(String node) {
         lab.requirePoweredOn(node);
         lab.files(node).supervisorPid().ifPresent(lab.processes(node)::kill);
-        return crash(node);
+        return crashJvm(node);
     }
 
     void pause(String node) {
@@ -108,7 +108,7 @@ record LabFaults(LabHandle lab) {
         lab.processes(node).resume();
     }
 
-    void cut(String node, Lab.Direction direction) {
+    void cutNetwork(String node, Lab.Direction direction) {
         var state = lab.state();
         new LabNetwork(state)
                 .cut(
@@ -117,14 +117,14 @@ record LabFaults(LabHandle lab) {
                         direction != Lab.Direction.IN);
     }
 
-    void cut(String node, String peer, Lab.Direction direction) {
+    void cutNetwork(String node, String peer, Lab.Direction direction) {
         if (node.equals(peer)) {
             throw new LabUsageException(
                     node + " cannot be cut off from itself; specify another node");
         }
         var state = lab.state();
         new LabNetwork(state)
-                .cut(
+                .cutBetween(
                         state.node(node),
                         state.node(peer),
                         direction != Lab.Direction.OUT,
@@ -142,24 +142,24 @@ record LabFaults(LabHandle lab) {
         new LabNetwork(state).limitBandwidth(state.node(node), megabitsPerSecond);
     }
 
-    void heal(String node) {
+    void healNetwork(String node) {
         var state = lab.state();
         new LabNetwork(state).heal(state.node(node));
     }
 
-    void flap(String node, Duration interval, Duration duration) {
+    void flapNetwork(String node, Duration interval, Duration duration) {
         if (interval.toMillis() < MIN_FLAP_MILLIS) {
             throw new LabUsageException(
                     "the flap interval must be at least " + MIN_FLAP_MILLIS + " ms");
         }
         var state = lab.state();
         var target = state.node(node);
-        var end = TimeMark.after(duration);
+        var deadline = TimeMark.after(duration);
         long intervalMillis = interval.toMillis();
         try {
             for (long remainingMillis = duration.toMillis();
                     remainingMillis > 0;
-                    remainingMillis = end.remaining().toMillis()) {
+                    remainingMillis = deadline.remaining().toMillis()) {
                 new LabNetwork(state)
                         .cutFor(
                                 target,
@@ -167,7 +167,7 @@ record LabFaults(LabHandle lab) {
                 Shell.sleep(Math.min(2 * intervalMillis, remainingMillis));
             }
         } finally {
-            heal(node);
+            healNetwork(node);
         }
     }
 
@@ -216,7 +216,7 @@ record LabFaults(LabHandle lab) {
                 lab.files(node).launch(bootedState, bootedState.node(node));
                 return true;
             }
-            if (lab.isSupervised(node)) {
+            if (lab.isSupervisorRunning(node)) {
                 return false;
             }
             lab.jvmPid(node).ifPresent(lab.processes(node)::kill);

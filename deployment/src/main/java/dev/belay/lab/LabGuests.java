@@ -23,7 +23,7 @@ import java.util.regex.Pattern;
  * Creates a lab's VMs, probes their guests over the client network and finds their QEMU processes.
  */
 record LabGuests(LabHandle lab) {
-    private static final int GUEST_PORT = 9;
+    private static final int PROBE_PORT = 9;
     private static final long POLL_MILLIS = 100;
     private static final long REPORT_INTERVAL_SECONDS = 5;
 
@@ -31,7 +31,7 @@ record LabGuests(LabHandle lab) {
         return qemus(vm, _ -> true);
     }
 
-    List<Qemu> runningQemus(String vm) {
+    List<Qemu> unpausedQemus(String vm) {
         return qemus(vm, process -> !process.isStopped());
     }
 
@@ -40,7 +40,7 @@ record LabGuests(LabHandle lab) {
         var nameOption = Pattern.compile(" -name guest=" + Pattern.quote(vm) + "[ ,]");
         var qemus = new ArrayList<Qemu>();
         for (var node : lab.servers()) {
-            lab.processes(node).all().stream()
+            lab.processes(node).listProcesses().stream()
                     .filter(process -> isQemu(process.commandLine()))
                     .filter(process -> nameOption.matcher(process.commandLine()).find())
                     .filter(filter)
@@ -74,23 +74,23 @@ record LabGuests(LabHandle lab) {
      */
     Guest createVm(TestVm vm) {
         return vm.level().equals("SYSTEM") && !vm.bootTimeout().isZero()
-                ? startLockstep(create(vm.withLevel("RESTART")))
-                : create(vm);
+                ? startLockstep(createAndAwaitBoot(vm.withLevel("RESTART")))
+                : createAndAwaitBoot(vm);
     }
 
     private Guest startLockstep(Guest guest) {
         LabApi.post(
-                lab.apis(),
+                lab.apiUris(),
                 "/api/v1/vms/" + guest.name() + "/protect?level=system",
                 LabStore.JSON.createObjectNode());
         lab.progress().report("Starting lockstep for VM " + guest.name() + ".");
         return guest;
     }
 
-    private Guest create(TestVm vm) {
-        vm.createSharedDisk(lab.sharedDirectory());
+    private Guest createAndAwaitBoot(TestVm vm) {
+        vm.createSharedDiskIfNeeded(lab.sharedDirectory());
         var guest =
-                create(vm.name(), address -> vm.spec(lab.state(), address, lab.sharedDirectory()));
+                createFromSpec(vm.name(), address -> vm.toSpecJson(lab.state(), address, lab.sharedDirectory()));
         if (!vm.bootTimeout().isZero()) {
             awaitGuest(guest.address(), vm.bootTimeout());
         }
@@ -104,19 +104,19 @@ record LabGuests(LabHandle lab) {
                         .update(
                                 lab.name(),
                                 current ->
-                                        current.guests().containsKey(vm)
+                                        current.guestAddresses().containsKey(vm)
                                                 ? current
                                                 : current.withGuest(
                                                         vm,
                                                         LabPlan.firstFreeGuestAddress(
                                                                 current.number(),
-                                                                current.guests().values())));
-        return String.valueOf(state.guests().get(vm));
+                                                                current.guestAddresses().values())));
+        return String.valueOf(state.guestAddresses().get(vm));
     }
 
-    Guest create(String vm, Function<String, ObjectNode> specForAddress) {
+    Guest createFromSpec(String vm, Function<String, ObjectNode> specForAddress) {
         var address = reserveAddress(vm);
-        LabApi.post(lab.apis(), "/api/v1/vms", specForAddress.apply(address));
+        LabApi.post(lab.apiUris(), "/api/v1/vms", specForAddress.apply(address));
         lab.progress().report("VM " + vm + " created with address " + address);
         return new Guest(vm, address);
     }
@@ -125,7 +125,7 @@ record LabGuests(LabHandle lab) {
         var deadline = TimeMark.after(timeout);
         var lastExplanation = "";
         while (true) {
-            var status = LabApi.get(lab.apis(), "/api/v1/vms/" + vm);
+            var status = LabApi.get(lab.apiUris(), "/api/v1/vms/" + vm);
             var explanation =
                     status.map(view -> view.path("explanation").asText()).orElse("Not found.");
             if (!explanation.equals(lastExplanation)) {
@@ -159,7 +159,7 @@ record LabGuests(LabHandle lab) {
                         "the guest at "
                                 + address
                                 + " did not respond on port "
-                                + GUEST_PORT
+                                + PROBE_PORT
                                 + " within "
                                 + timeout.toSeconds()
                                 + " s; run `belay vm list --lab "
@@ -176,7 +176,7 @@ record LabGuests(LabHandle lab) {
 
     private static Optional<String> probe(String address) {
         try (var socket = new Socket()) {
-            socket.connect(new InetSocketAddress(address, GUEST_PORT), 500);
+            socket.connect(new InetSocketAddress(address, PROBE_PORT), 500);
             socket.setSoTimeout(1000);
             socket.getOutputStream().write('\n');
             var firstByte = socket.getInputStream().readNBytes(1);

@@ -9,7 +9,7 @@ import java.util.Optional;
 /** Identifies a {@link Lab}, and gives access to its state, files and processes. */
 record LabHandle(LabStore store, String name, LabOptions.ProgressListener progress) {
     LabState state() {
-        return store.read(name).orElseThrow(() -> store.notFound(name));
+        return store.read(name).orElseThrow(() -> store.notFoundError(name));
     }
 
     /** Returns the names of all nodes, servers first. */
@@ -25,7 +25,7 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
     }
 
     /** Returns the API URIs of all nodes that are powered on and have a working uplink. */
-    List<URI> apis() {
+    List<URI> apiUris() {
         return state().nodes().stream()
                 .filter(node -> isPoweredOn(node.name()))
                 .filter(node ->
@@ -67,13 +67,13 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
                 : Optional.empty();
     }
 
-    boolean isSupervised(String node) {
+    boolean isSupervisorRunning(String node) {
         var pid = files(node).supervisorPid();
         return pid.isPresent() && processes(node).contains(pid.getAsLong());
     }
 
     boolean isPoweredOn(String node) {
-        return !files(node).isOff();
+        return !files(node).isPoweredOff();
     }
 
     void requirePoweredOn(String node) {

@@ -15,7 +15,7 @@ import java.util.concurrent.Executors;
 
 /** Determines the status of the nodes in a {@link Lab}, and waits for them to become ready. */
 record LabInspector(LabHandle lab) {
-    private static final int LOG_LINES = 15;
+    private static final int LOG_TAIL_LINES = 15;
     private static final int CRASH_LOOP_THRESHOLD = 3;
     private static final long POLL_MILLIS = 100;
     private static final Duration FULL_CHECK_INTERVAL = Duration.ofSeconds(1);
@@ -46,11 +46,11 @@ record LabInspector(LabHandle lab) {
     }
 
     private LabStatus.Node inspect(LabState.Node node, Map<String, Link> links) {
-        var processes = lab.processes(node.name()).all();
+        var processes = lab.processes(node.name()).listProcesses();
         var jvmPid = lab.files(node.name()).jvmPid().orElse(-1);
         var supervisorPid = lab.files(node.name()).supervisorPid().orElse(-1);
         var jvm = processes.stream().filter(process -> process.pid() == jvmPid).findFirst();
-        var supervised = processes.stream().anyMatch(process -> process.pid() == supervisorPid);
+        var isSupervisorRunning = processes.stream().anyMatch(process -> process.pid() == supervisorPid);
         var state = State.NOT_READY;
         var detail = "";
         var poweredOn = lab.isPoweredOn(node.name());
@@ -62,8 +62,8 @@ record LabInspector(LabHandle lab) {
             state = State.PAUSED;
             detail = "all processes are paused";
         } else if (jvm.isEmpty()) {
-            state = supervised ? State.RESTARTING : State.STOPPED;
-            detail = supervised ? "JVM is restarting" : "JVM is not running";
+            state = isSupervisorRunning ? State.RESTARTING : State.STOPPED;
+            detail = isSupervisorRunning ? "JVM is restarting" : "JVM is not running";
         } else {
             var reason = LabApi.notReadyReason(node.api());
             state = reason.isEmpty() ? State.READY : State.NOT_READY;
@@ -79,7 +79,7 @@ record LabInspector(LabHandle lab) {
                 node.api(),
                 node.voter(),
                 jvm.isPresent() ? OptionalLong.of(jvmPid) : OptionalLong.empty(),
-                node.boots());
+                node.bootCount());
     }
 
     /**
@@ -120,7 +120,7 @@ record LabInspector(LabHandle lab) {
             var crashLooping =
                     unreadyNodes.stream()
                             .filter(node ->
-                                    startsSince(node, initialStartCounts) >= CRASH_LOOP_THRESHOLD)
+                                    jvmStartsSince(node, initialStartCounts) >= CRASH_LOOP_THRESHOLD)
                             .toList();
             if (!crashLooping.isEmpty()) {
                 throw notReadyException("keeps exiting during startup", crashLooping);
@@ -164,7 +164,7 @@ record LabInspector(LabHandle lab) {
      */
     private static void awaitNextCheck(List<LabStatus.Node> unreadyNodes) {
         var api = unreadyNodes.getFirst().api();
-        for (var startNanos = TimeMark.now(); !startNanos.isOlderThan(FULL_CHECK_INTERVAL); ) {
+        for (var startedAt = TimeMark.now(); !startedAt.isOlderThan(FULL_CHECK_INTERVAL); ) {
             Shell.sleep(POLL_MILLIS);
             if (LabApi.isListening(api) && LabApi.notReadyReason(api).isEmpty()) {
                 return;
@@ -172,7 +172,7 @@ record LabInspector(LabHandle lab) {
         }
     }
 
-    private long startsSince(LabStatus.Node node, Map<String, Long> initialStartCounts) {
+    private long jvmStartsSince(LabStatus.Node node, Map<String, Long> initialStartCounts) {
         return lab.files(node.name()).startCount()
                 - initialStartCounts.getOrDefault(node.name(), 0L);
     }
@@ -188,10 +188,10 @@ record LabInspector(LabHandle lab) {
                     .append(": ")
                     .append(node.reason())
                     .append("). Last lines of ")
-                    .append(lab.files(node.name()).log())
+                    .append(lab.files(node.name()).logFile())
                     .append(":\n");
             lab.files(node.name())
-                    .lastLogLines(LOG_LINES)
+                    .lastLogLines(LOG_TAIL_LINES)
                     .forEach(line -> text.append("    ").append(line).append('\n'));
         }
         text.append("If the lab still exists, inspect it with `belay lab status --name ")

@@ -30,7 +30,7 @@ final class LabLifecycle {
         LabPlan.requireValidLabName(options.name());
         var plan = LabPlan.nodes(options.serverCount(), options.witnessCount());
         checkPrerequisites();
-        if (options.fakeClock() && !NodeFiles.supportsFakeClock()) {
+        if (options.hasFakeClock() && !NodeFiles.supportsFakeClock()) {
             throw new LabException(
                     "fake clocks require `gcc` on the PATH (Debian: apt-get install gcc)");
         }
@@ -42,7 +42,7 @@ final class LabLifecycle {
         var lifecycle = new LabLifecycle(lab);
         LabState state;
         try (var _ = LabStore.lock()) {
-            lifecycle.removeLeftovers(options.replace());
+            lifecycle.removeLeftovers(options.replacesExisting());
             var labNumber = lifecycle.findFreeLabNumber();
             var owner = ProcessHandle.current();
             state =
@@ -50,20 +50,20 @@ final class LabLifecycle {
                             options.name(),
                             labNumber,
                             Phase.STARTING,
-                            options.boundToProcess(),
+                            options.isBoundToProcess(),
                             owner.pid(),
                             LabState.startTimeMillis(owner),
                             memoryPerServerMib(options.serverCount()),
                             nodeCommand,
                             NodeFiles.environment(options.environment()),
                             options.settings(),
-                            options.fence(),
-                            options.joining(),
+                            options.fenceBehavior(),
+                            options.formsByJoining(),
                             plan.stream()
-                                    .limit(options.joining() ? 1 : plan.size())
+                                    .limit(options.formsByJoining() ? 1 : plan.size())
                                     .map(node -> initialNodeState(node, labNumber, savedState))
                                     .toList(),
-                            savedState.map(LabState::guests).orElse(Map.of()));
+                            savedState.map(LabState::guestAddresses).orElse(Map.of()));
             store.write(state);
             try {
                 new LabNetwork(state).create(store.home());
@@ -75,19 +75,19 @@ final class LabLifecycle {
             }
         }
         try {
-            options.restoreFrom().ifPresent(lifecycle::copyData);
+            options.restoreFrom().ifPresent(lifecycle::restoreNodeData);
             // Hold the lock while launching, so that a concurrent removal cannot miss a process.
             try (var _ = LabStore.lock()) {
                 lifecycle.powerOnAll(state, options);
             }
-            new LabInspector(lab).awaitReady(options.timeout());
-            if (options.joining()) {
+            new LabInspector(lab).awaitReady(options.startupTimeout());
+            if (options.formsByJoining()) {
                 plan.stream().skip(1).forEach(new LabMembership(lab)::join);
             } else if (savedState.isEmpty()) {
-                new LabInspector(lab).awaitLatestClusterVersion(options.timeout());
+                new LabInspector(lab).awaitLatestClusterVersion(options.startupTimeout());
             }
         } catch (RuntimeException e) {
-            lifecycle.handleStartFailure(options.keepFailed(), e);
+            lifecycle.handleStartFailure(options.keepsFailedLab(), e);
             throw e;
         }
         store.update(options.name(), current -> current.withPhase(Phase.UP));
@@ -97,30 +97,30 @@ final class LabLifecycle {
     private void powerOnAll(LabState state, LabOptions options) {
         var network = new LabNetwork(state);
         lab.progress().report("starting " + state.nodes().size() + " nodes");
-        if (options.encrypted()) {
+        if (options.isEncrypted()) {
             new LabTunnel(lab).configure(state);
         }
         // Launch each node as soon as it is set up, so that its JVM starts while the next node is
         // prepared.
         for (var node : state.nodes()) {
             network.attachNode(node);
-            if (options.fakeClock()) {
+            if (options.hasFakeClock()) {
                 lab.files(node.name()).installFakeClock();
             }
             // If a restored server has no saved disk image, its VM disks are in its data directory.
             if (node.role() == Role.SERVER
                     && (options.restoreFrom().isEmpty() || lab.disks().hasDisk(node.name()))) {
-                attachDisk(node.name());
+                attachDiskOrWarn(node.name());
             }
             lab.files(node.name()).prepareBoot(state, node);
-            if (options.joining()) {
-                new LabMembership(lab).initCluster(node, options.encrypted());
+            if (options.formsByJoining()) {
+                new LabMembership(lab).initCluster(node, options.isEncrypted());
             }
             lab.files(node.name()).launch(state, node);
         }
     }
 
-    private void attachDisk(String server) {
+    private void attachDiskOrWarn(String server) {
         lab.disks()
                 .tryAttach(server)
                 .ifPresent(reason ->
@@ -160,12 +160,12 @@ final class LabLifecycle {
      * Removes the directory last, so that a later run can find the lab and finish an interrupted
      * removal.
      */
-    private static void remove(LabStore store, String lab) {
-        var disks = new LabDisks(store.directory(lab));
+    private static void remove(LabStore store, String labName) {
+        var disks = new LabDisks(store.directory(labName));
         disks.thawAll();
-        LabNetwork.removeAll(lab);
+        LabNetwork.removeAll(labName);
         disks.unmountAll();
-        LabStore.deleteTree(store.directory(lab));
+        LabStore.deleteTree(store.directory(labName));
     }
 
     /**
@@ -242,9 +242,9 @@ final class LabLifecycle {
     private static boolean isAbandoned(LabState state) {
         return switch (state.phase()) {
             case STARTING, STOPPING -> !state.isOwnerAlive();
-            case FAILED -> state.bound() && !state.isOwnerAlive();
+            case FAILED -> state.boundToOwner() && !state.isOwnerAlive();
             case UP ->
-                    state.bound() && !state.isOwnerAlive()
+                    state.boundToOwner() && !state.isOwnerAlive()
                             || !new NodeProcesses(LabPlan.switchNamespace(state.name()))
                                     .namespaceExists();
         };
@@ -263,12 +263,12 @@ final class LabLifecycle {
                 .orElseThrow(() -> new LabException("no lab found in " + directory));
     }
 
-    private void copyData(Path savedLab) {
+    private void restoreNodeData(Path savedLabDirectory) {
         for (var node : lab.nodes()) {
             var directory = store.nodeDirectory(name, node).toString();
             Shell.run("mkdir", "-p", directory);
-            Shell.run("cp", "-a", savedLab.resolve(node).resolve("data").toString(), directory);
-            var disk = LabDisks.savedImage(savedLab.resolve(node));
+            Shell.run("cp", "-a", savedLabDirectory.resolve(node).resolve("data").toString(), directory);
+            var disk = LabDisks.savedImageIn(savedLabDirectory.resolve(node));
             if (Files.exists(disk)) {
                 Shell.run("cp", "-a", "--sparse=always", disk.toString(), directory);
             }
@@ -283,7 +283,7 @@ final class LabLifecycle {
                 node.voter(),
                 node.index(),
                 savedState
-                        .map(lab -> lab.node(node.name()).clusterAddress())
+                        .map(savedLab -> savedLab.node(node.name()).clusterAddress())
                         .orElseGet(() -> LabPlan.clusterAddress(labNumber, node.index())),
                 LabPlan.clientAddress(labNumber, node.index()),
                 1,

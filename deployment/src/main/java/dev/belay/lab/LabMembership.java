@@ -37,7 +37,7 @@ record LabMembership(LabHandle lab) {
     String join() {
         var number =
                 IntStream.iterate(1, i -> i + 1)
-                        .filter(i -> !Files.exists(lab.files("extra" + i).config()))
+                        .filter(i -> !Files.exists(lab.files("extra" + i).configFile()))
                         .findFirst()
                         .orElseThrow();
         var name = "extra" + number;
@@ -51,7 +51,7 @@ record LabMembership(LabHandle lab) {
     }
 
     private void join(String name, Role role) {
-        if (!lab.state().joining()) {
+        if (!lab.state().supportsJoining()) {
             throw new LabException(
                     "lab " + lab.name() + " uses a static node list, so nodes cannot join");
         }
@@ -72,7 +72,7 @@ record LabMembership(LabHandle lab) {
                 var joinTicket =
                         retry(() ->
                                 LabApi.post(
-                                        peerApis(state, name),
+                                        apiUrisOfOtherNodes(state, name),
                                         "/api/v1/servers",
                                         LabStore.JSON.createObjectNode()));
                 var command = role == Role.SERVER ? List.of("join") : List.of("join", "--witness");
@@ -87,14 +87,14 @@ record LabMembership(LabHandle lab) {
                                         joinTicket.path("token").asText())));
                 lab.files(name).launch(state, node);
             } catch (RuntimeException e) {
-                removeNode(node);
+                detachAndForgetNode(node);
                 throw e;
             }
         }
         new LabInspector(lab).awaitReady(List.of(name), READY_TIMEOUT);
     }
 
-    private static List<URI> peerApis(LabState state, String name) {
+    private static List<URI> apiUrisOfOtherNodes(LabState state, String name) {
         return state.nodes().stream()
                 .filter(node -> !node.name().equals(name))
                 .map(LabState.Node::api)
@@ -133,12 +133,12 @@ record LabMembership(LabHandle lab) {
     }
 
     /** Runs a {@code belay} command in the node's namespace, and returns its output. */
-    private String runBelay(LabState.Node node, List<String> command, List<String> args) {
+    private String runBelay(LabState.Node node, List<String> subcommand, List<String> args) {
         var commandLine =
                 new ArrayList<>(
                         List.of("ip", "netns", "exec", LabPlan.namespace(lab.name(), node.name())));
         commandLine.addAll(NodeFiles.cliCommand());
-        commandLine.addAll(command);
+        commandLine.addAll(subcommand);
         commandLine.addAll(
                 List.of(
                         "--name",
@@ -146,7 +146,7 @@ record LabMembership(LabHandle lab) {
                         "--address",
                         node.clusterAddress(),
                         "--config",
-                        lab.files(node.name()).config().toString()));
+                        lab.files(node.name()).configFile().toString()));
         commandLine.addAll(args);
         return Shell.run(commandLine.toArray(String[]::new));
     }
@@ -160,34 +160,34 @@ record LabMembership(LabHandle lab) {
     void leave(String server) {
         var node = lab.state().node(server);
         var path = "/api/v1/servers/" + server;
-        LabApi.post(lab.apis(), path + "/maintenance", LabStore.JSON.createObjectNode());
+        LabApi.post(lab.apiUris(), path + "/maintenance", LabStore.JSON.createObjectNode());
         var deadline = TimeMark.after(LEAVE_TIMEOUT);
         while (true) {
             try {
-                LabApi.delete(lab.apis(), path);
+                LabApi.delete(lab.apiUris(), path);
                 break;
             } catch (LabException e) {
                 if (deadline.hasPassed()) {
-                    LabApi.post(lab.apis(), path + "/activate", LabStore.JSON.createObjectNode());
+                    LabApi.post(lab.apiUris(), path + "/activate", LabStore.JSON.createObjectNode());
                     throw e;
                 }
                 Shell.sleep(POLL_MILLIS);
             }
         }
         if (lab.isPoweredOn(server)) {
-            new LabFaults(lab).kill(server);
+            new LabFaults(lab).cutPower(server);
         }
-        removeNode(node);
+        detachAndForgetNode(node);
     }
 
-    private void removeNode(LabState.Node node) {
+    private void detachAndForgetNode(LabState.Node node) {
         new LabNetwork(lab.state()).detachNode(node);
         lab.store().update(lab.name(), current -> current.withoutNode(node.name()));
     }
 
-    private void hideDiskFromNode(String server, String node) {
-        var script = lab.disks().scriptToHideOtherDisks(node, List.of(server));
-        if (!script.isEmpty() && lab.isSupervised(node)) {
+    private void hideDiskFromNode(String diskOwner, String node) {
+        var script = lab.disks().scriptToHideOtherDisks(node, List.of(diskOwner));
+        if (!script.isEmpty() && lab.isSupervisorRunning(node)) {
             var pid = Long.toString(lab.files(node).supervisorPid().orElseThrow());
             Shell.run("nsenter", "--mount", "--target", pid, "sh", "-ec", script);
         }

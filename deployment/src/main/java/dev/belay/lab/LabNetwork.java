@@ -129,7 +129,7 @@ final class LabNetwork {
                 link set dev %1$s master cluster
                 link set dev %1$s up
                 """
-                        .formatted(LabPlan.switchPort(node.name()), namespace),
+                        .formatted(LabPlan.switchPortName(node.name()), namespace),
                 "ip",
                 "-n",
                 switchNamespace,
@@ -165,7 +165,7 @@ final class LabNetwork {
      *
      * @return the time just before the links went down
      */
-    Instant dropLinks(LabState.Node node) {
+    Instant takeLinksDown(LabState.Node node) {
         var epochTime =
                 Shell.run(
                         "bash",
@@ -175,7 +175,7 @@ final class LabNetwork {
                                 + "ip link set dev \"$2\" down || exit 1\n"
                                 + "wait $cluster",
                         switchNamespace,
-                        LabPlan.switchPort(node.name()),
+                        LabPlan.switchPortName(node.name()),
                         uplinkName(node));
         return Instant.EPOCH.plus(
                 Long.parseLong(epochTime.strip().replace(".", "")), ChronoUnit.MICROS);
@@ -188,12 +188,12 @@ final class LabNetwork {
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
         Shell.tryRun(
-                "", "ip", "-n", switchNamespace, "link", "del", LabPlan.switchPort(node.name()));
+                "", "ip", "-n", switchNamespace, "link", "del", LabPlan.switchPortName(node.name()));
         Shell.tryRun("", "ip", "netns", "del", LabPlan.namespace(lab.name(), node.name()));
     }
 
     /** Removes the carrier from a node's link to the client network. */
-    void dropUplink(LabState.Node node) {
+    void takeUplinkDown(LabState.Node node) {
         Shell.run("ip", "link", "set", "dev", uplinkName(node), "down");
     }
 
@@ -236,7 +236,7 @@ final class LabNetwork {
     }
 
     private String uplinkName(LabState.Node node) {
-        return LabPlan.uplink(lab.number(), node.index());
+        return LabPlan.uplinkName(lab.number(), node.index());
     }
 
     /** Drops a node's incoming or outgoing traffic. Earlier faults stay in effect. */
@@ -259,14 +259,14 @@ final class LabNetwork {
                                         + "add element bridge belay %s { \"%s\" timeout %ds%dms }\n"
                                                 .formatted(
                                                         set,
-                                                        LabPlan.switchPort(node.name()),
+                                                        LabPlan.switchPortName(node.name()),
                                                         duration.toSeconds(),
                                                         duration.toMillisPart()))
                         .collect(joining()));
     }
 
     /** Drops traffic between two nodes only. Earlier faults stay in effect. */
-    void cut(LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
+    void cutBetween(LabState.Node node, LabState.Node peer, boolean dropIncoming, boolean dropOutgoing) {
         runNft(
                 (dropOutgoing ? pairCommand("add", node, peer) : "")
                         + (dropIncoming ? pairCommand("add", peer, node) : ""));
@@ -277,7 +277,7 @@ final class LabNetwork {
     }
 
     void limitBandwidth(LabState.Node node, int megabitsPerSecond) {
-        addRateLimit(switchNamespace, LabPlan.switchPort(node.name()), megabitsPerSecond);
+        addRateLimit(switchNamespace, LabPlan.switchPortName(node.name()), megabitsPerSecond);
         addRateLimit(LabPlan.namespace(lab.name(), node.name()), "cl0", megabitsPerSecond);
     }
 
@@ -310,7 +310,7 @@ final class LabNetwork {
                 "qdisc",
                 "del",
                 "dev",
-                LabPlan.switchPort(node.name()),
+                LabPlan.switchPortName(node.name()),
                 "root");
         Shell.tryRun(
                 "",
@@ -349,12 +349,12 @@ final class LabNetwork {
 
     private static String portCommand(String verb, String set, LabState.Node node) {
         return "%s element bridge belay %s { \"%s\" }\n"
-                .formatted(verb, set, LabPlan.switchPort(node.name()));
+                .formatted(verb, set, LabPlan.switchPortName(node.name()));
     }
 
     private static String pairCommand(String verb, LabState.Node from, LabState.Node to) {
         return "%s element bridge belay between { \"%s\" . \"%s\" }\n"
-                .formatted(verb, LabPlan.switchPort(from.name()), LabPlan.switchPort(to.name()));
+                .formatted(verb, LabPlan.switchPortName(from.name()), LabPlan.switchPortName(to.name()));
     }
 
     private void runNft(String commands) {
@@ -372,7 +372,7 @@ final class LabNetwork {
                         toMap(
                                 LabState.Node::name,
                                 node -> {
-                                    var port = LabPlan.switchPort(node.name());
+                                    var port = LabPlan.switchPortName(node.name());
                                     var link =
                                             LabStatus.Link.of(
                                                     blockedDestinations.contains(port),
@@ -488,7 +488,7 @@ final class LabNetwork {
         }
         // Kill all nodes before removing anything, because a live node could start a process in
         // another node's namespace.
-        namespaces.forEach(namespace -> new NodeProcesses(namespace).kill(() -> {}));
+        namespaces.forEach(namespace -> new NodeProcesses(namespace).killAll(() -> {}));
         // Delete links explicitly, because sockets of killed processes can keep a deleted namespace
         // alive. Delete the bridge last, so that a later `up` detects an incomplete removal.
         var bridges =

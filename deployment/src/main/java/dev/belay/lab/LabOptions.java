@@ -14,23 +14,23 @@ public final class LabOptions {
         void report(String line);
     }
 
-    private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration DEFAULT_STARTUP_TIMEOUT = Duration.ofSeconds(60);
 
     private final String name;
     private final int serverCount;
     private final int witnessCount;
     private Path home = LabStore.defaultHome();
     private boolean boundToProcess;
-    private boolean replace;
-    private boolean keepFailed;
-    private Duration timeout = DEFAULT_TIMEOUT;
+    private boolean replacesExisting;
+    private boolean keepsFailedLab;
+    private Duration startupTimeout = DEFAULT_STARTUP_TIMEOUT;
     private List<String> nodeCommand = List.of();
     private Map<String, String> environment = Map.of();
     private String settings = "";
-    private FenceBehavior fence = FenceBehavior.OFF;
-    private boolean fakeClock;
+    private FenceBehavior fenceBehavior = FenceBehavior.OFF;
+    private boolean hasFakeClock;
     private boolean encrypted;
-    private boolean joining;
+    private boolean formsByJoining;
     private Optional<Path> restoreFrom = Optional.empty();
     private ProgressListener progress = _ -> {};
 
@@ -65,18 +65,18 @@ public final class LabOptions {
     }
 
     /** Replaces a running lab of the same name instead of failing. */
-    public LabOptions withReplace(boolean enabled) {
-        return with(copy -> copy.replace = enabled);
+    public LabOptions withReplaceExisting(boolean enabled) {
+        return with(copy -> copy.replacesExisting = enabled);
     }
 
     /** Keeps a lab that failed to start, for inspection. */
-    public LabOptions withKeepFailed(boolean enabled) {
-        return with(copy -> copy.keepFailed = enabled);
+    public LabOptions withKeepFailedLab(boolean enabled) {
+        return with(copy -> copy.keepsFailedLab = enabled);
     }
 
     /** Sets the total time allowed for all nodes to become ready. */
-    public LabOptions withStartupTimeout(Duration timeout) {
-        return with(copy -> copy.timeout = timeout);
+    public LabOptions withStartupTimeout(Duration startupTimeout) {
+        return with(copy -> copy.startupTimeout = startupTimeout);
     }
 
     /**
@@ -109,13 +109,13 @@ public final class LabOptions {
      * Gives every server a simulated fence agent, which the cluster calls to power off a failed
      * server.
      */
-    public LabOptions withFence(FenceBehavior behavior) {
-        return with(copy -> copy.fence = behavior);
+    public LabOptions withFenceAgents(FenceBehavior behavior) {
+        return with(copy -> copy.fenceBehavior = behavior);
     }
 
     /** Lets {@link Lab#shiftClock} shift the nodes' wall clocks; needs gcc. */
     public LabOptions withFakeClock(boolean enabled) {
-        return with(copy -> copy.fakeClock = enabled);
+        return with(copy -> copy.hasFakeClock = enabled);
     }
 
     /** Encrypts the traffic between nodes from the start. */
@@ -125,10 +125,10 @@ public final class LabOptions {
 
     /**
      * Forms the cluster node by node, like {@code belay init} and {@code belay join}. Otherwise the
-     * cluster has a static node list, and {@link Lab#join} is unavailable.
+     * cluster has a static node list, and {@link Lab#addServer} is unavailable.
      */
     public LabOptions withJoining(boolean enabled) {
-        return with(copy -> copy.joining = enabled);
+        return with(copy -> copy.formsByJoining = enabled);
     }
 
     /**
@@ -149,16 +149,16 @@ public final class LabOptions {
         var copy = new LabOptions(name, serverCount, witnessCount);
         copy.home = home;
         copy.boundToProcess = boundToProcess;
-        copy.replace = replace;
-        copy.keepFailed = keepFailed;
-        copy.timeout = timeout;
+        copy.replacesExisting = replacesExisting;
+        copy.keepsFailedLab = keepsFailedLab;
+        copy.startupTimeout = startupTimeout;
         copy.nodeCommand = nodeCommand;
         copy.environment = environment;
         copy.settings = settings;
-        copy.fence = fence;
-        copy.fakeClock = fakeClock;
+        copy.fenceBehavior = fenceBehavior;
+        copy.hasFakeClock = hasFakeClock;
         copy.encrypted = encrypted;
-        copy.joining = joining;
+        copy.formsByJoining = formsByJoining;
         copy.restoreFrom = restoreFrom;
         copy.progress = progress;
         change.accept(copy);
@@ -166,7 +166,7 @@ public final class LabOptions {
     }
 
     /** Returns the names that the nodes will have, servers first. */
-    public List<String> nodes() {
+    public List<String> nodeNames() {
         return LabPlan.nodes(serverCount, witnessCount).stream()
                 .map(LabPlan.PlannedNode::name)
                 .toList();
@@ -188,20 +188,20 @@ public final class LabOptions {
         return home;
     }
 
-    boolean boundToProcess() {
+    boolean isBoundToProcess() {
         return boundToProcess;
     }
 
-    boolean replace() {
-        return replace;
+    boolean replacesExisting() {
+        return replacesExisting;
     }
 
-    boolean keepFailed() {
-        return keepFailed;
+    boolean keepsFailedLab() {
+        return keepsFailedLab;
     }
 
-    Duration timeout() {
-        return timeout;
+    Duration startupTimeout() {
+        return startupTimeout;
     }
 
     List<String> nodeCommand() {
@@ -216,20 +216,20 @@ public final class LabOptions {
         return settings;
     }
 
-    FenceBehavior fence() {
-        return fence;
+    FenceBehavior fenceBehavior() {
+        return fenceBehavior;
     }
 
-    boolean fakeClock() {
-        return fakeClock;
+    boolean hasFakeClock() {
+        return hasFakeClock;
     }
 
-    boolean encrypted() {
+    boolean isEncrypted() {
         return encrypted;
     }
 
-    boolean joining() {
-        return joining;
+    boolean formsByJoining() {
+        return formsByJoining;
     }
 
     Optional<Path> restoreFrom() {

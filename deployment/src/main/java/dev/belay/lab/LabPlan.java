@@ -75,25 +75,25 @@ final class LabPlan {
      * Returns the servers, then the witnesses. With up to three nodes, all vote; larger labs have
      * three or five voters. Witnesses are preferred as voters, because they fail least often.
      */
-    static List<PlannedNode> nodes(int servers, int witnesses) {
-        if (servers < 1 || servers > SERVER_NAMES.size()) {
+    static List<PlannedNode> nodes(int serverCount, int witnessCount) {
+        if (serverCount < 1 || serverCount > SERVER_NAMES.size()) {
             throw new LabUsageException(
-                    "a lab must have 1 to " + SERVER_NAMES.size() + " servers, not " + servers);
+                    "a lab must have 1 to " + SERVER_NAMES.size() + " servers, not " + serverCount);
         }
-        if (witnesses < 0 || witnesses > MAX_WITNESSES) {
+        if (witnessCount < 0 || witnessCount > MAX_WITNESSES) {
             throw new LabUsageException(
-                    "a lab must have 0 to " + MAX_WITNESSES + " witnesses, not " + witnesses);
+                    "a lab must have 0 to " + MAX_WITNESSES + " witnesses, not " + witnessCount);
         }
-        var voters = voterCount(servers + witnesses);
-        var votingWitnesses = Math.min(witnesses, voters);
-        var votingServers = voters - votingWitnesses;
+        var voterCount = voterCount(serverCount + witnessCount);
+        var votingWitnesses = Math.min(witnessCount, voterCount);
+        var votingServers = voterCount - votingWitnesses;
         var nodes = new ArrayList<PlannedNode>();
-        for (int i = 0; i < servers; i++) {
+        for (int i = 0; i < serverCount; i++) {
             nodes.add(new PlannedNode(SERVER_NAMES.get(i), Role.SERVER, i < votingServers, i));
         }
-        for (int i = 0; i < witnesses; i++) {
+        for (int i = 0; i < witnessCount; i++) {
             var name = i == 0 ? "witness" : "witness" + (i + 1);
-            nodes.add(new PlannedNode(name, Role.WITNESS, i < votingWitnesses, servers + i));
+            nodes.add(new PlannedNode(name, Role.WITNESS, i < votingWitnesses, serverCount + i));
         }
         return List.copyOf(nodes);
     }
@@ -169,7 +169,7 @@ final class LabPlan {
     }
 
     /** Returns the host-side interface of a node's link to the client network. */
-    static String uplink(int labNumber, int index) {
+    static String uplinkName(int labNumber, int index) {
         return uplinkPrefix(clientBridge(labNumber)) + index;
     }
 
@@ -178,7 +178,7 @@ final class LabPlan {
     }
 
     /** Returns the switch-side interface of a node's link to the cluster network. */
-    static String switchPort(String node) {
+    static String switchPortName(String node) {
         return "c-" + node;
     }
 }

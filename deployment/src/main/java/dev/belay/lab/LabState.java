@@ -1,5 +1,6 @@
 package dev.belay.lab;
 
+import dev.belay.model.WireName;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import dev.belay.lab.LabPlan.Role;
@@ -18,14 +19,14 @@ import java.util.stream.Stream;
  * file.
  *
  * @param number selects the lab's subnets
- * @param bound whether the lab may be removed once its owner has exited
+ * @param boundToOwner whether the lab may be removed once its owner has exited
  * @param ownerPid the process that started the lab
- * @param ownerStarted the owner's start time in epoch milliseconds, used to detect a reused PID
- * @param program the command that starts a node, without the configuration file argument
+ * @param ownerStartMillis the owner's start time in epoch milliseconds, used to detect a reused PID
+ * @param nodeCommand the command that starts a node, without the configuration file argument
  * @param settings extra lines for the nodes' configuration files
  * @param fence the behavior of the simulated fence agents, which power off failed servers
- * @param joining whether nodes can join and leave
- * @param guests the IP address of each VM, by name
+ * @param supportsJoining whether nodes can join and leave
+ * @param guestAddresses the IP address of each VM, by name
  */
 @JsonIgnoreProperties(ignoreUnknown = true)
 @RecordBuilder
@@ -33,17 +34,17 @@ record LabState(
         String name,
         int number,
         Phase phase,
-        boolean bound,
+        @WireName("bound") boolean boundToOwner,
         long ownerPid,
-        long ownerStarted,
+        @WireName("ownerStarted") long ownerStartMillis,
         int memoryMib,
-        List<String> program,
+        @WireName("program") List<String> nodeCommand,
         Map<String, String> environment,
         String settings,
         FenceBehavior fence,
-        boolean joining,
+        @WireName("joining") boolean supportsJoining,
         List<Node> nodes,
-        Map<String, String> guests) {
+        @WireName("guests") Map<String, String> guestAddresses) {
 
     enum Phase {
         /** Startup is in progress or was interrupted. */
@@ -58,7 +59,7 @@ record LabState(
     /**
      * A node of the lab.
      *
-     * @param boots how many times it was powered on
+     * @param bootCount how many times it was powered on
      * @param bootId the ID of its current or last boot
      */
     @JsonIgnoreProperties(ignoreUnknown = true)
@@ -69,12 +70,12 @@ record LabState(
             int index,
             String clusterAddress,
             String clientAddress,
-            int boots,
+            @WireName("boots") int bootCount,
             String bootId) {
 
         Node withNewBoot(String newBootId) {
             return new Node(
-                    name, role, voter, index, clusterAddress, clientAddress, boots + 1, newBootId);
+                    name, role, voter, index, clusterAddress, clientAddress, bootCount + 1, newBootId);
         }
 
         /**
@@ -88,10 +89,10 @@ record LabState(
     }
 
     LabState {
-        program = List.copyOf(program);
+        nodeCommand = List.copyOf(nodeCommand);
         environment = Map.copyOf(environment);
         nodes = List.copyOf(nodes);
-        guests = Map.copyOf(guests);
+        guestAddresses = Map.copyOf(guestAddresses);
     }
 
     Node node(String nodeName) {
@@ -110,7 +111,7 @@ record LabState(
     }
 
     LabState withPhase(Phase newPhase) {
-        return copy(newPhase, nodes, guests);
+        return copy(newPhase, nodes, guestAddresses);
     }
 
     LabState withUpdatedNode(String nodeName, UnaryOperator<Node> change) {
@@ -118,36 +119,36 @@ record LabState(
                 nodes.stream()
                         .map(node -> node.name.equals(nodeName) ? change.apply(node) : node)
                         .toList();
-        return copy(phase, updatedNodes, guests);
+        return copy(phase, updatedNodes, guestAddresses);
     }
 
     LabState withNode(Node node) {
-        return copy(phase, Stream.concat(nodes.stream(), Stream.of(node)).toList(), guests);
+        return copy(phase, Stream.concat(nodes.stream(), Stream.of(node)).toList(), guestAddresses);
     }
 
     LabState withoutNode(String nodeName) {
         return copy(
-                phase, nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(), guests);
+                phase, nodes.stream().filter(node -> !node.name.equals(nodeName)).toList(), guestAddresses);
     }
 
     LabState withGuest(String vm, String address) {
-        var newGuests = new TreeMap<>(guests);
-        newGuests.put(vm, address);
-        return copy(phase, nodes, newGuests);
+        var newAddresses = new TreeMap<>(guestAddresses);
+        newAddresses.put(vm, address);
+        return copy(phase, nodes, newAddresses);
     }
 
-    private LabState copy(Phase newPhase, List<Node> newNodes, Map<String, String> newGuests) {
+    private LabState copy(Phase newPhase, List<Node> newNodes, Map<String, String> newAddresses) {
         return LabStateBuilder.builder(this)
                 .phase(newPhase)
                 .nodes(newNodes)
-                .guests(newGuests)
+                .guestAddresses(newAddresses)
                 .build();
     }
 
     boolean isOwnerAlive() {
         return ProcessHandle.of(ownerPid)
                 .filter(ProcessHandle::isAlive)
-                .filter(owner -> startTimeMillis(owner) == ownerStarted)
+                .filter(owner -> startTimeMillis(owner) == ownerStartMillis)
                 .isPresent();
     }
 

@@ -153,13 +153,13 @@ final class LabStore {
 
     LabState update(String lab, UnaryOperator<LabState> change) {
         try (var _ = lock()) {
-            var newState = change.apply(read(lab).orElseThrow(() -> notFound(lab)));
+            var newState = change.apply(read(lab).orElseThrow(() -> notFoundError(lab)));
             write(newState);
             return newState;
         }
     }
 
-    LabException notFound(String lab) {
+    LabException notFoundError(String lab) {
         var existingLabs = labNames();
         return new LabException(
                 "no lab named '"

@@ -18,7 +18,7 @@ import picocli.CommandLine.Parameters;
             "At level system, also waits until lockstep is established."
         })
 final class LabVmCommand implements Callable<Integer> {
-    @Mixin private CommonOptions common = new CommonOptions();
+    @Mixin private CommonOptions options = new CommonOptions();
 
     @Parameters(paramLabel = "VM", description = "VM name.")
     private String vm = "";
@@ -69,16 +69,16 @@ final class LabVmCommand implements Callable<Integer> {
         return level.equalsIgnoreCase("system");
     }
 
-    private boolean needsMirroredDisk() {
+    private boolean mustMirrorDisks() {
         return !level.equalsIgnoreCase("restart");
     }
 
     private TestVm.Disk defaultDisk() {
-        return needsMirroredDisk() ? TestVm.Disk.MIRRORED : TestVm.Disk.EPHEMERAL;
+        return mustMirrorDisks() ? TestVm.Disk.MIRRORED : TestVm.Disk.EPHEMERAL;
     }
 
     private TestVm.Disk requireSupportedDisk(TestVm.Disk kind) {
-        if (needsMirroredDisk() && kind != TestVm.Disk.MIRRORED && kind != TestVm.Disk.NONE) {
+        if (mustMirrorDisks() && kind != TestVm.Disk.MIRRORED && kind != TestVm.Disk.NONE) {
             throw new LabUsageException(
                     "At level %s, --disk must be mirrored or none; omit it to use a mirrored disk"
                             .formatted(level.toLowerCase(Locale.ROOT)));
@@ -99,13 +99,13 @@ final class LabVmCommand implements Callable<Integer> {
                         .withDisk(requireSupportedDisk(disk == null ? defaultDisk() : disk))
                         .withBootTimeout(
                                 noWait ? Duration.ZERO : Duration.ofSeconds(timeoutSeconds));
-        var lab = common.openLab();
+        var lab = options.openLab();
         var guest = lab.createVm(testVm);
         if (isLockstep() && !noWait) {
             lab.awaitLockstep(guest.name(), Duration.ofSeconds(timeoutSeconds));
         }
-        return common.print(
-                common.newJsonObject().put("name", guest.name()).put("address", guest.address()),
+        return options.print(
+                options.newJsonObject().put("name", guest.name()).put("address", guest.address()),
                 guest.name() + (noWait ? " will respond at " : " responds at ") + guest.address());
     }
 }

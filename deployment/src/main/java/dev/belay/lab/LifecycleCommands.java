@@ -45,7 +45,7 @@ final class LifecycleCommands {
                 names = "--fence",
                 paramLabel = "MODE",
                 defaultValue = "off",
-                converter = LabConverters.FenceConverter.class,
+                converter = LabConverters.FenceBehaviorConverter.class,
                 description = {
                     "Fence agent behavior: off (no agent), works (cuts power and confirms),",
                     "hangs, lies (confirms without cutting power) or missing (not installed)",
@@ -84,11 +84,11 @@ final class LifecycleCommands {
                     Lab.up(
                             LabOptions.of(common.labName, servers, witnesses)
                                     .withSettings(accel.configLine(common.progress))
-                                    .withFence(fence)
+                                    .withFenceAgents(fence)
                                     .withFakeClock(fakeClock)
                                     .withEncryption(encrypted)
-                                    .withReplace(replace)
-                                    .withKeepFailed(true)
+                                    .withReplaceExisting(replace)
+                                    .withKeepFailedLab(true)
                                     .withStartupTimeout(Duration.ofSeconds(timeoutSeconds))
                                     .withProgress(common.progress));
             var startupSeconds = common.progress.elapsedSeconds();
@@ -142,16 +142,16 @@ final class LifecycleCommands {
         @Override
         public Integer call() throws JsonProcessingException {
             var out = spec.commandLine().getOut();
-            var labs = LabStore.JSON.createArrayNode();
+            var labsJson = LabStore.JSON.createArrayNode();
             var text = new StringBuilder();
             for (var name : Lab.list()) {
                 var status = Lab.open(name).status();
-                labs.add(LabStatusFormatter.toJson(status));
+                labsJson.add(LabStatusFormatter.toJson(status));
                 text.append(text.isEmpty() ? "" : "\n").append(LabStatusFormatter.toTable(status));
             }
             out.println(
                     json
-                            ? LabStore.JSON.writeValueAsString(labs)
+                            ? LabStore.JSON.writeValueAsString(labsJson)
                             : text.isEmpty() ? "no labs; start one with `belay lab up`" : text);
             out.flush();
             return 0;
@@ -209,7 +209,7 @@ final class LifecycleCommands {
         @Override
         public Integer call() {
             var lab = common.openLab();
-            var log = lab.log(node.name);
+            var log = lab.logFile(node.name);
             var lastLines = lab.lastLogLines(node.name, lines);
             var json = common.newJsonObject().put("node", node.name).put("file", log.toString());
             lastLines.forEach(json.putArray("lines")::add);

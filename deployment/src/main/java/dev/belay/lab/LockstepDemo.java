@@ -15,7 +15,7 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
     private static final Duration OBSERVATION_TIME = Duration.ofSeconds(4);
     private static final Duration REQUEST_INTERVAL = Duration.ofMillis(5);
     private static final int REPLIES_AFTER_CUT = 100;
-    private static final int RECORD_COUNT = 10;
+    private static final int RECORDS_PER_BATCH = 10;
     private static final long POLL_MILLIS = 50;
 
     void run() {
@@ -31,25 +31,25 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
                                 .withDisk(TestVm.Disk.MIRRORED)
                                 .withBootTimeout(TIMEOUT));
         awaitLockstep();
-        var records = new GuestRecords(guest.address());
+        var diskRecords = new GuestRecords(guest.address());
         try (var client = new SteadyClient(guest.address(), REQUEST_INTERVAL)) {
             output.accept(
                     "A test client keeps one TCP connection to %s open and sends a request %d ms after each reply."
                             .formatted(guest.address(), REQUEST_INTERVAL.toMillis()));
             Shell.sleep(OBSERVATION_TIME.toMillis());
             var originalPrimary = vmField("primary");
-            records.append(RECORD_COUNT);
+            diskRecords.append(RECORDS_PER_BATCH);
             powerCycle(originalPrimary, client);
-            records.append(RECORD_COUNT);
+            diskRecords.append(RECORDS_PER_BATCH);
             powerCycle(originalPrimary, client);
-            records.append(RECORD_COUNT);
+            diskRecords.append(RECORDS_PER_BATCH);
             powerCycle(vmField("primary"), client);
             output.accept(
                     "The connection survived three power cuts. %d replies: none lost, corrupted or duplicated. Test records on disk: %d of %d."
                             .formatted(
-                                    requireErrorFree(client.stats()).replies(),
-                                    records.count(),
-                                    3 * RECORD_COUNT));
+                                    requireErrorFree(client.stats()).replyCount(),
+                                    diskRecords.count(),
+                                    3 * RECORDS_PER_BATCH));
         }
     }
 
@@ -57,8 +57,8 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
     private void powerCycle(String server, SteadyClient client) {
         var wasPrimary = vmField("primary").equals(server);
         client.resetLongestWait();
-        lab.kill(server);
-        var repliesBeforeCut = client.stats().replies();
+        lab.cutPower(server);
+        var repliesBeforeCut = client.stats().replyCount();
         output.accept(
                 "Cut power to %s (%s) after %d replies."
                         .formatted(
@@ -68,8 +68,8 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         await(
                 "the VM to continue on the surviving server",
                 () ->
-                        runsWithout(server)
-                                && client.stats().replies() > repliesBeforeCut + REPLIES_AFTER_CUT);
+                        isVmRunningWithout(server)
+                                && client.stats().replyCount() > repliesBeforeCut + REPLIES_AFTER_CUT);
         output.accept(
                 "%s %s. Slowest reply: %d ms."
                         .formatted(
@@ -83,13 +83,13 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         output.accept(
                 "Slowest reply while restoring lockstep: %d ms."
                         .formatted(
-                                requireErrorFree(client.awaitSettledStats())
+                                requireErrorFree(client.awaitMoreReplies())
                                         .longestWait()
                                         .toMillis()));
         Shell.sleep(OBSERVATION_TIME.toMillis());
     }
 
-    private boolean runsWithout(String server) {
+    private boolean isVmRunningWithout(String server) {
         return !vmField("primary").equals(server) && !vmField("state").equals("Lockstep");
     }
 

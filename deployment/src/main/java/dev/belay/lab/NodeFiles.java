@@ -32,9 +32,9 @@ import java.util.TreeMap;
  * restarts the node's JVM whenever the JVM exits.
  */
 record NodeFiles(Path directory) {
-    private static final String SUPERVISOR = "supervise.sh";
-    private static final String FENCE_AGENT = "fence.sh";
-    private static final String SYSTEMCTL = "systemctl";
+    private static final String SUPERVISOR_SCRIPT = "supervise.sh";
+    private static final String FENCE_AGENT_SCRIPT = "fence.sh";
+    private static final String FAKE_SYSTEMCTL = "systemctl";
     private static final String CLOCK_SOURCE = "clock.c";
     private static final String CLOCK_LIBRARY = "clock.so";
     private static final int MAX_LAUNCH_POLLS = 3000;
@@ -147,7 +147,7 @@ record NodeFiles(Path directory) {
         }
     }
 
-    Path log() {
+    Path logFile() {
         return directory.resolve("node.log");
     }
 
@@ -166,7 +166,7 @@ record NodeFiles(Path directory) {
         return directory.resolve("run");
     }
 
-    Path config() {
+    Path configFile() {
         return directory.resolve("belay.conf");
     }
 
@@ -176,20 +176,20 @@ record NodeFiles(Path directory) {
             LabStore.deleteTree(runDirectory());
             Files.createDirectories(runDirectory());
             Files.createDirectories(dataDirectory());
-            Files.writeString(config(), new NodeConfig(lab, node, this).render());
+            Files.writeString(configFile(), new NodeConfig(lab, node, this).render());
             Files.writeString(directory.resolve("boot_id"), node.bootId() + "\n");
-            install(SUPERVISOR);
-            install(FENCE_AGENT);
-            install(SYSTEMCTL);
+            installResource(SUPERVISOR_SCRIPT);
+            installResource(FENCE_AGENT_SCRIPT);
+            installResource(FAKE_SYSTEMCTL);
             Files.deleteIfExists(stoppingMarker());
-            Files.deleteIfExists(offMarker());
+            Files.deleteIfExists(poweredOffMarker());
         } catch (IOException e) {
             throw new LabException(
                     "cannot prepare the directory for " + node.name() + ": " + e.getMessage(), e);
         }
     }
 
-    private void install(String resource) throws IOException {
+    private void installResource(String resource) throws IOException {
         try (InputStream in = NodeFiles.class.getResourceAsStream(resource)) {
             if (in == null) {
                 throw new IllegalStateException(resource + " is not on the class path");
@@ -200,25 +200,25 @@ record NodeFiles(Path directory) {
         }
     }
 
-    Path fenceAgent(FenceBehavior fence) {
-        return directory.resolve(fence == FenceBehavior.MISSING ? "no-such-agent" : FENCE_AGENT);
+    Path fenceAgentPath(FenceBehavior behavior) {
+        return directory.resolve(behavior == FenceBehavior.MISSING ? "no-such-agent" : FENCE_AGENT_SCRIPT);
     }
 
-    Path directoryOf(String node) {
+    Path directoryOfOtherNode(String node) {
         return directory.resolveSibling(node);
     }
 
-    private Path offMarker() {
+    private Path poweredOffMarker() {
         return directory.resolve("off");
     }
 
     /** Returns whether the node is powered off. */
-    boolean isOff() {
-        return Files.exists(offMarker());
+    boolean isPoweredOff() {
+        return Files.exists(poweredOffMarker());
     }
 
-    void markOff() {
-        createMarker(offMarker());
+    void markPoweredOff() {
+        createMarker(poweredOffMarker());
     }
 
     private Path stoppingMarker() {
@@ -262,7 +262,7 @@ record NodeFiles(Path directory) {
             if (Files.exists(prebuilt)) {
                 Files.copy(prebuilt, library, StandardCopyOption.REPLACE_EXISTING);
             } else {
-                install(CLOCK_SOURCE);
+                installResource(CLOCK_SOURCE);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -333,16 +333,16 @@ record NodeFiles(Path directory) {
                                 "-ec",
                                 hideDisksScript + "exec bash \"$@\"",
                                 "bash",
-                                directory.resolve(SUPERVISOR).toString(),
+                                directory.resolve(SUPERVISOR_SCRIPT).toString(),
                                 directory.toString()));
-        command.addAll(lab.program());
-        command.add(config().toString());
-        Shell.startDetached(log(), lab.environment(), command);
+        command.addAll(lab.nodeCommand());
+        command.add(configFile().toString());
+        Shell.startDetached(logFile(), lab.environment(), command);
         // Wait for the PID file, so that a subsequent start request finds the node running.
         for (int polls = 0; jvmPid().isEmpty(); polls++) {
             if (polls == MAX_LAUNCH_POLLS) {
                 throw new LabException(
-                        "the supervisor on " + node.name() + " did not start; see " + log());
+                        "the supervisor on " + node.name() + " did not start; see " + logFile());
             }
             Shell.sleep(10);
         }
@@ -372,7 +372,7 @@ record NodeFiles(Path directory) {
 
     List<String> lastLogLines(int count) {
         try {
-            var lines = Files.readString(log(), ISO_8859_1).lines().toList();
+            var lines = Files.readString(logFile(), ISO_8859_1).lines().toList();
             return lines.subList(Math.max(0, lines.size() - count), lines.size());
         } catch (IOException e) {
             return List.of("(no log yet)");

@@ -61,15 +61,15 @@ record NodeProcesses(String namespace) {
         }
     }
 
-    List<ProcessInfo> all() {
-        var link = namespaceLink();
+    List<ProcessInfo> listProcesses() {
+        var namespaceLink = namespaceLink();
         var processes = new ArrayList<ProcessInfo>();
-        if (link.isEmpty()) {
+        if (namespaceLink.isEmpty()) {
             return processes;
         }
         try (DirectoryStream<Path> entries = Files.newDirectoryStream(Path.of("/proc"), "[1-9]*")) {
-            for (var entry : entries) {
-                addIfInNamespace(entry, link, processes);
+            for (var procDirectory : entries) {
+                addIfInNamespace(procDirectory, namespaceLink, processes);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -77,12 +77,12 @@ record NodeProcesses(String namespace) {
         return processes;
     }
 
-    private static void addIfInNamespace(Path entry, String link, List<ProcessInfo> processes) {
+    private static void addIfInNamespace(Path procDirectory, String namespaceLink, List<ProcessInfo> processes) {
         try {
-            if (!Files.readSymbolicLink(entry.resolve("ns/net")).toString().equals(link)) {
+            if (!Files.readSymbolicLink(procDirectory.resolve("ns/net")).toString().equals(namespaceLink)) {
                 return;
             }
-            var stat = Files.readString(entry.resolve("stat"), ISO_8859_1);
+            var stat = Files.readString(procDirectory.resolve("stat"), ISO_8859_1);
             // The program name is in parentheses, and may itself contain spaces and parentheses.
             var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
             var state = fields[0].charAt(0);
@@ -90,12 +90,12 @@ record NodeProcesses(String namespace) {
                 return;
             }
             var commandLine =
-                    Files.readString(entry.resolve("cmdline"), ISO_8859_1)
+                    Files.readString(procDirectory.resolve("cmdline"), ISO_8859_1)
                             .replace('\0', ' ')
                             .strip();
             processes.add(
                     new ProcessInfo(
-                            Long.parseLong(String.valueOf(entry.getFileName())),
+                            Long.parseLong(String.valueOf(procDirectory.getFileName())),
                             state,
                             Long.parseLong(fields[19]),
                             commandLine));
@@ -124,11 +124,11 @@ record NodeProcesses(String namespace) {
      * not affect.
      */
     private List<ProcessInfo> allExceptTunnelDaemon() {
-        return all().stream().filter(process -> !process.isTunnelDaemon()).toList();
+        return listProcesses().stream().filter(process -> !process.isTunnelDaemon()).toList();
     }
 
     boolean contains(long pid) {
-        return all().stream().anyMatch(process -> process.pid == pid);
+        return listProcesses().stream().anyMatch(process -> process.pid == pid);
     }
 
     /**
@@ -137,7 +137,7 @@ record NodeProcesses(String namespace) {
      * @return the time just before the first signal
      */
     Instant killAllExceptTunnelDaemon() {
-        return kill(allExceptTunnelDaemon(), process -> !process.isTunnelDaemon(), () -> {});
+        return killAll(allExceptTunnelDaemon(), process -> !process.isTunnelDaemon(), () -> {});
     }
 
     /**
@@ -145,11 +145,11 @@ record NodeProcesses(String namespace) {
      *
      * @param afterSignal runs after the signals are sent and before the wait
      */
-    Instant kill(Runnable afterSignal) {
-        return kill(all(), _ -> true, afterSignal);
+    Instant killAll(Runnable afterSignal) {
+        return killAll(listProcesses(), _ -> true, afterSignal);
     }
 
-    private Instant kill(
+    private Instant killAll(
             List<ProcessInfo> processes, Predicate<ProcessInfo> filter, Runnable afterSignal) {
         var pids = processes.stream().map(ProcessInfo::pid).toList();
         var killedAt = Instant.now();
@@ -190,7 +190,7 @@ record NodeProcesses(String namespace) {
             String targetState, String signal, Predicate<ProcessInfo> filter) {
         var deadline = TimeMark.after(TIMEOUT);
         while (true) {
-            var remaining = all().stream().filter(filter).map(ProcessInfo::pid).toList();
+            var remaining = listProcesses().stream().filter(filter).map(ProcessInfo::pid).toList();
             if (remaining.isEmpty()) {
                 return;
             }

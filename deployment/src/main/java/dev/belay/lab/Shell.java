@@ -63,12 +63,12 @@ final class Shell {
                                 + TIMEOUT_SECONDS
                                 + " s");
             }
-            var result = running.finish();
+            var result = running.awaitResult();
             return new Result(result.status(), out.toString(UTF_8), result.output());
         } catch (IOException e) {
             throw new LabException("cannot run `" + args[0] + "`: " + e.getMessage(), e);
         } catch (InterruptedException e) {
-            throw interrupted(e);
+            throw interruptionError(e);
         }
     }
 
@@ -92,7 +92,7 @@ final class Shell {
         } catch (IOException e) {
             throw new LabException("cannot run `setsid`: " + e.getMessage(), e);
         } catch (InterruptedException e) {
-            throw interrupted(e);
+            throw interruptionError(e);
         }
     }
 
@@ -110,11 +110,11 @@ final class Shell {
         try {
             Thread.sleep(millis);
         } catch (InterruptedException e) {
-            throw interrupted(e);
+            throw interruptionError(e);
         }
     }
 
-    private static LabException interrupted(InterruptedException e) {
+    private static LabException interruptionError(InterruptedException e) {
         Thread.currentThread().interrupt();
         return new LabException("interrupted", e);
     }

@@ -16,7 +16,7 @@ public final class SteadyClient implements AutoCloseable {
     public static final Duration REPLY_TIMEOUT = Duration.ofSeconds(60);
 
     private static final Duration DEFAULT_INTERVAL = Duration.ofMillis(20);
-    private static final int REPLIES_UNTIL_SETTLED = 20;
+    private static final int EXTRA_REPLIES_TO_AWAIT = 20;
 
     private final GuestConnection connection;
     private final Duration interval;
@@ -24,8 +24,8 @@ public final class SteadyClient implements AutoCloseable {
     private volatile boolean closed;
     private volatile boolean finishing;
 
-    private long replies;
-    private long wrongReplies;
+    private long replyCount;
+    private long wrongReplyCount;
     private long longestWaitNanos;
 
     /** The send time of the pending request, if any. */
@@ -73,15 +73,15 @@ public final class SteadyClient implements AutoCloseable {
     /**
      * The results so far.
      *
-     * @param wrongReplies the number of replies that differed from the expected reply
+     * @param wrongReplyCount the number of replies that differed from the expected reply
      * @param longestWait the longest wait for a reply since {@link #resetLongestWait}, including a
      *     wait that is still in progress
      * @param failure why the connection ended, if it did
      */
     public record Stats(
-            long replies, long wrongReplies, Duration longestWait, Optional<String> failure) {
+            long replyCount, long wrongReplyCount, Duration longestWait, Optional<String> failure) {
         public boolean isErrorFree() {
-            return wrongReplies == 0 && failure.isEmpty();
+            return wrongReplyCount == 0 && failure.isEmpty();
         }
     }
 
@@ -89,8 +89,8 @@ public final class SteadyClient implements AutoCloseable {
         var pendingNanos =
                 sentAtNanos.isPresent() ? System.nanoTime() - sentAtNanos.getAsLong() : 0;
         return new Stats(
-                replies,
-                wrongReplies,
+                replyCount,
+                wrongReplyCount,
                 Duration.ofNanos(Math.max(longestWaitNanos, pendingNanos)),
                 failure);
     }
@@ -98,9 +98,9 @@ public final class SteadyClient implements AutoCloseable {
     /**
      * Waits for several more replies, so that the result covers the whole of any current outage.
      */
-    public synchronized Stats awaitSettledStats() {
-        var targetReplies = replies + REPLIES_UNTIL_SETTLED;
-        while (replies < targetReplies && failure.isEmpty() && !closed) {
+    public synchronized Stats awaitMoreReplies() {
+        var targetCount = replyCount + EXTRA_REPLIES_TO_AWAIT;
+        while (replyCount < targetCount && failure.isEmpty() && !closed) {
             try {
                 wait();
             } catch (InterruptedException e) {
@@ -141,7 +141,7 @@ public final class SteadyClient implements AutoCloseable {
         try {
             for (long requestNumber = 1; !closed && !finishing; requestNumber++) {
                 recordRequest();
-                recordReply(connection.exchange(requestNumber));
+                recordReply(connection.sendAndCheckReply(requestNumber));
                 Thread.sleep(interval);
             }
         } catch (IOException e) {
@@ -156,8 +156,8 @@ public final class SteadyClient implements AutoCloseable {
     }
 
     private synchronized void recordReply(boolean isCorrect) {
-        replies++;
-        wrongReplies += isCorrect ? 0 : 1;
+        replyCount++;
+        wrongReplyCount += isCorrect ? 0 : 1;
         longestWaitNanos =
                 Math.max(longestWaitNanos, System.nanoTime() - sentAtNanos.orElseThrow());
         sentAtNanos = OptionalLong.empty();

@@ -75,7 +75,7 @@ public record TestVm(
     }
 
     /** Returns the body of the API request that creates this VM. */
-    ObjectNode spec(LabState lab, String address, Path sharedDirectory) {
+    ObjectNode toSpecJson(LabState lab, String address, Path sharedDirectory) {
         var spec = LabStore.JSON.createObjectNode();
         spec.put("name", name);
         spec.put("cpus", 1);
@@ -133,7 +133,7 @@ public record TestVm(
     }
 
     /** Creates and preallocates the shared disk's file, unless the file exists. */
-    void createSharedDisk(Path sharedDirectory) {
+    void createSharedDiskIfNeeded(Path sharedDirectory) {
         if (disk != Disk.SHARED || Files.exists(sharedDiskFile(sharedDirectory))) {
             return;
         }

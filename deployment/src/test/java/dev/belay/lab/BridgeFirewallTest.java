@@ -16,15 +16,15 @@ class BridgeFirewallTest {
         assumeTrue(Shell.isInstalled("iptables"), "iptables is not installed");
         BridgeFirewall.addAcceptRule(BRIDGE);
         try {
-            assertThat(rules().lines().filter(rule -> rule.startsWith("-A")).findFirst())
+            assertThat(forwardRules().lines().filter(rule -> rule.startsWith("-A")).findFirst())
                     .contains("-A FORWARD -i blyc-test -o blyc-test -j ACCEPT");
         } finally {
             BridgeFirewall.removeAcceptRule(BRIDGE);
         }
-        assertThat(rules()).doesNotContain(BRIDGE);
+        assertThat(forwardRules()).doesNotContain(BRIDGE);
     }
 
-    private static String rules() {
+    private static String forwardRules() {
         return Shell.run("iptables", "--wait", "10", "-S", "FORWARD");
     }
 }

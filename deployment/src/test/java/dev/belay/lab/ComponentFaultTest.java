@@ -38,13 +38,13 @@ class ComponentFaultTest extends FakeNodeLabFixture {
 
     @ParameterizedTest
     @EnumSource(names = {"DISK_ERROR", "DISK_READ_ONLY"})
-    void failedDiskRejectsWritesAndKeepsDataAfterRepair(ComponentFault fault) throws IOException {
+    void failedDiskRejectsWritesButKeepsFlushedData(ComponentFault fault) throws IOException {
         try (var lab = Lab.up(options(LAB_NAME));
                 var channel = openTestFile(lab)) {
             writeBlock(channel, 0, 'a');
             channel.force(true);
 
-            lab.fail("alpha", fault);
+            lab.injectFault("alpha", fault);
 
             assertThatThrownBy(() -> writeBlock(channel, 0, 'b')).isInstanceOf(IOException.class);
             assertThatThrownBy(() -> writeBlock(channel, 1, 'b')).isInstanceOf(IOException.class);
@@ -54,7 +54,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             Files.writeString(lab.dataDirectory("alpha").resolve("journal"), "still writable");
             awaitAllReady(lab);
             assertThat(lab.status().nodes().getFirst().faults()).containsExactly(fault);
-            assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_FULL))
+            assertThatThrownBy(() -> lab.injectFault("alpha", ComponentFault.DISK_FULL))
                     .hasMessageContainingAll(fault.mode(), "belay lab repair alpha disk");
 
             assertThat(lab.repair("alpha", Component.DISK)).containsExactly(fault);
@@ -74,7 +74,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                 var channel = openTestFile(lab)) {
             writeBlock(channel, 0, 'a');
 
-            lab.fail("alpha", ComponentFault.DISK_HANG);
+            lab.injectFault("alpha", ComponentFault.DISK_HANG);
 
             var pendingWrite = writeAsync(channel);
             assertThat(pendingWrite).failsWithin(MIN_BLOCKED_TIME);
@@ -95,17 +95,17 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     @Test
     void powerCutKillsBlockedProcessButDiskStaysHung() throws IOException {
         try (var lab = Lab.up(options(LAB_NAME))) {
-            lab.fail("alpha", ComponentFault.DISK_HANG);
+            lab.injectFault("alpha", ComponentFault.DISK_HANG);
             blockProcessOnDisk(lab);
 
-            lab.kill("alpha");
+            lab.cutPower("alpha");
 
             assertThat(lab.processIds("alpha")).isEmpty();
             lab.start("alpha");
             lab.awaitReady(TIMEOUT);
             var pendingCreate =
                     CompletableFuture.runAsync(
-                            () -> createNewFile(lab), ComponentFaultTest::startDaemon);
+                            () -> createNewFile(lab), ComponentFaultTest::runOnDaemonThread);
             assertThat(pendingCreate).failsWithin(MIN_BLOCKED_TIME);
 
             lab.repair("alpha", Component.values());
@@ -118,7 +118,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     void labWithHungDiskCanBeRemoved() throws IOException {
         var lab = Lab.up(options(LAB_NAME));
         var channel = openTestFile(lab);
-        lab.fail("alpha", ComponentFault.DISK_HANG);
+        lab.injectFault("alpha", ComponentFault.DISK_HANG);
         var pendingWrite = writeAsync(channel);
         assertThat(pendingWrite).failsWithin(MIN_BLOCKED_TIME);
 
@@ -140,7 +140,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                 writeBlock(channel, 0, 'b');
             }
 
-            lab.kill("alpha");
+            lab.cutPower("alpha");
             lab.start("alpha");
             lab.awaitReady(TIMEOUT);
 
@@ -155,7 +155,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                 var channel = openTestFile(lab)) {
             writeBlock(channel, 0, 'a');
 
-            lab.fail("alpha", ComponentFault.DISK_FULL);
+            lab.injectFault("alpha", ComponentFault.DISK_FULL);
 
             writeBlock(channel, 0, 'b');
             assertThatThrownBy(() -> writeBlock(channel, 100, 'b'))
@@ -175,12 +175,12 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                 writeBlock(channel, 0, 'a');
                 channel.force(true);
             }
-            lab.fail("alpha", ComponentFault.DISK_READ_ONLY);
+            lab.injectFault("alpha", ComponentFault.DISK_READ_ONLY);
 
             var concurrentRepair =
                     CompletableFuture.supplyAsync(
                             () -> lab.repair("alpha", Component.DISK),
-                            ComponentFaultTest::startDaemon);
+                            ComponentFaultTest::runOnDaemonThread);
             var repaired = new ArrayList<>(lab.repair("alpha", Component.DISK));
             repaired.addAll(concurrentRepair.join());
 
@@ -199,7 +199,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             // makes the injection fail.
             var filler = Files.createDirectory(lab.disksDirectory("alpha").resolve("filler"));
 
-            assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_FULL))
+            assertThatThrownBy(() -> lab.injectFault("alpha", ComponentFault.DISK_FULL))
                     .hasMessageContaining("still free");
 
             assertThat(filler).doesNotExist();
@@ -210,7 +210,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     @Test
     void rejectsDiskFaultOnWitness() {
         try (var lab = Lab.up(options(LAB_NAME))) {
-            assertThatThrownBy(() -> lab.fail("witness", ComponentFault.DISK_ERROR))
+            assertThatThrownBy(() -> lab.injectFault("witness", ComponentFault.DISK_ERROR))
                     .isInstanceOf(LabException.class)
                     .hasMessageContaining("witness has no dedicated VM disk");
             assertThat(lab.status().nodes().getLast().faults()).isEmpty();
@@ -246,7 +246,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             var lab = Lab.open(LAB_NAME, home);
             awaitAllReady(lab);
             assertThat(lab.disksDirectory("alpha")).isEqualTo(lab.dataDirectory("alpha"));
-            assertThatThrownBy(() -> lab.fail("alpha", ComponentFault.DISK_ERROR))
+            assertThatThrownBy(() -> lab.injectFault("alpha", ComponentFault.DISK_ERROR))
                     .isInstanceOf(LabException.class)
                     .hasMessageContainingAll("alpha has no dedicated VM disk", "`mount");
             // Remove the lab before killing its owner process. Otherwise a parallel test could
@@ -264,12 +264,12 @@ class ComponentFaultTest extends FakeNodeLabFixture {
         try (var lab = Lab.up(options(LAB_NAME))) {
             assertThat(readCarrier(lab)).isEqualTo("1");
 
-            lab.fail("alpha", ComponentFault.UPLINK_CARRIER);
+            lab.injectFault("alpha", ComponentFault.UPLINK_CARRIER);
 
             assertThat(readCarrier(lab)).isEqualTo("0");
-            assertThat(LabApi.isListening(lab.api("alpha"))).isFalse();
-            awaitCondition(() -> LabApi.isListening(lab.api("bravo")));
-            assertThat(lab.apis()).doesNotContain(lab.api("alpha"));
+            assertThat(LabApi.isListening(lab.apiUri("alpha"))).isFalse();
+            awaitCondition(() -> LabApi.isListening(lab.apiUri("bravo")));
+            assertThat(lab.apiUris()).doesNotContain(lab.apiUri("alpha"));
 
             lab.repair("alpha", Component.UPLINK);
 
@@ -281,10 +281,10 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     @Test
     void silentUplinkKeepsCarrierButDropsTraffic() {
         try (var lab = Lab.up(options(LAB_NAME))) {
-            lab.fail("alpha", ComponentFault.UPLINK_SILENT);
+            lab.injectFault("alpha", ComponentFault.UPLINK_SILENT);
 
             assertThat(readCarrier(lab)).isEqualTo("1");
-            assertThat(LabApi.isListening(lab.api("alpha"))).isFalse();
+            assertThat(LabApi.isListening(lab.apiUri("alpha"))).isFalse();
             assertThat(canConnect(lab, "alpha", "bravo")).isFalse();
             awaitCondition(() -> canConnect(lab, "witness", "bravo"));
 
@@ -300,18 +300,18 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     @EnumSource(names = {"UPLINK_CARRIER", "UPLINK_SILENT"})
     void uplinkFaultPersistsAcrossPowerCut(ComponentFault fault) {
         try (var lab = Lab.up(options(LAB_NAME))) {
-            lab.fail("alpha", fault);
-            lab.kill("alpha");
+            lab.injectFault("alpha", fault);
+            lab.cutPower("alpha");
 
             lab.start("alpha");
 
             awaitCondition(() -> !lab.processIds("alpha").isEmpty());
-            assertThat(LabApi.isListening(lab.api("alpha"))).isFalse();
+            assertThat(LabApi.isListening(lab.apiUri("alpha"))).isFalse();
             var alpha = lab.status().nodes().getFirst();
             assertThat(alpha.state()).isEqualTo(State.NOT_READY);
             assertThat(alpha.faults()).containsExactly(fault);
 
-            lab.kill("alpha");
+            lab.cutPower("alpha");
             lab.repair("alpha", Component.UPLINK);
             lab.start("alpha");
 
@@ -356,7 +356,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                         throw new UncheckedIOException(e);
                     }
                 },
-                ComponentFaultTest::startDaemon);
+                ComponentFaultTest::runOnDaemonThread);
     }
 
     private static void createNewFile(Lab lab) {
@@ -368,7 +368,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     }
 
     /** Uses a daemon thread, because the task may block forever. */
-    private static void startDaemon(Runnable task) {
+    private static void runOnDaemonThread(Runnable task) {
         Thread.ofPlatform().daemon().start(task);
     }
 
@@ -402,7 +402,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                         "1",
                         "bash",
                         "-c",
-                        "exec 3<>/dev/tcp/%s/%d".formatted(lab.api(to).getHost(), LabPlan.API_PORT))
+                        "exec 3<>/dev/tcp/%s/%d".formatted(lab.apiUri(to).getHost(), LabPlan.API_PORT))
                 .isOk();
     }
 

@@ -121,8 +121,8 @@ final class FakeLabNode {
         while (true) {
             try (var socket = new Socket(InetAddress.getByName(address), PEER_PORT)) {
                 // Peers never write, so this returns only when the connection is closed.
-                var result = socket.getInputStream().read();
-                System.out.println("connection to " + address + " ended: " + result);
+                var nextByte = socket.getInputStream().read();
+                System.out.println("connection to " + address + " ended: " + nextByte);
             } catch (IOException e) {
                 Shell.sleep(100);
             }

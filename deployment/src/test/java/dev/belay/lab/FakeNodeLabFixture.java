@@ -67,7 +67,7 @@ abstract class FakeNodeLabFixture {
                 List.of("ip", "netns", "exec", lab.namespace("alpha"), "touch", file));
         awaitCondition(() ->
                 new NodeProcesses(lab.namespace("alpha"))
-                        .all().stream()
+                        .listProcesses().stream()
                                 .anyMatch(process ->
                                         process.state() == 'D'
                                                 && process.commandLine().startsWith("touch")));

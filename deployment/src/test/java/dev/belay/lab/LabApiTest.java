@@ -66,24 +66,24 @@ class LabApiTest {
         healthyNode.stop(0);
     }
 
-    private List<URI> apis() {
-        return List.of(api(failingNode.getLocalPort()), api(healthyNode.getAddress().getPort()));
+    private List<URI> apiUris() {
+        return List.of(apiUri(failingNode.getLocalPort()), apiUri(healthyNode.getAddress().getPort()));
     }
 
-    private static URI api(int port) {
+    private static URI apiUri(int port) {
         return URI.create("http://%s:%d".formatted(LOOPBACK.getHostAddress(), port));
     }
 
     @Test
     void retriesDeleteOnNextNodeWhenOutcomeIsUnknown() {
-        LabApi.delete(apis(), "/vms/web");
+        LabApi.delete(apiUris(), "/vms/web");
 
         assertThat(receivedMethods).containsExactly("DELETE");
     }
 
     @Test
     void doesNotRetryPostWhenOutcomeIsUnknown() {
-        assertThatThrownBy(() -> LabApi.post(apis(), "/vms", LabStore.JSON.createObjectNode()))
+        assertThatThrownBy(() -> LabApi.post(apiUris(), "/vms", LabStore.JSON.createObjectNode()))
                 .isInstanceOf(LabException.class)
                 .hasMessageContaining("no node accepted the request for /vms");
         assertThat(receivedMethods).isEmpty();
@@ -96,11 +96,11 @@ class LabApiTest {
     void postDoesNotReuseEarlierConnection() throws IOException {
         try (var server = new ServerSocket(0, 50, LOOPBACK)) {
             Thread.ofVirtual().start(() -> serveOneRequestPerConnection(server));
-            var apis = List.of(api(server.getLocalPort()));
+            var apiUris = List.of(apiUri(server.getLocalPort()));
 
-            assertThat(LabApi.get(apis, "/vms")).isPresent();
-            assertThat(LabApi.post(apis, "/vms", LabStore.JSON.createObjectNode())).isEmpty();
-            assertThat(LabApi.post(apis, "/vms", LabStore.JSON.createObjectNode())).isEmpty();
+            assertThat(LabApi.get(apiUris, "/vms")).isPresent();
+            assertThat(LabApi.post(apiUris, "/vms", LabStore.JSON.createObjectNode())).isEmpty();
+            assertThat(LabApi.post(apiUris, "/vms", LabStore.JSON.createObjectNode())).isEmpty();
         }
     }
 

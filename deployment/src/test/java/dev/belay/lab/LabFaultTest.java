@@ -30,10 +30,10 @@ class LabFaultTest extends FakeNodeLabFixture {
     @Test
     void powerCutSendsNoFinOrRst() throws IOException {
         try (var lab = Lab.up(options(LAB_NAME));
-                var client = new Socket(lab.api("alpha").getHost(), LabPlan.API_PORT)) {
+                var client = new Socket(lab.apiUri("alpha").getHost(), LabPlan.API_PORT)) {
             installFinRstCounter(lab);
 
-            lab.kill("alpha");
+            lab.cutPower("alpha");
 
             assertThat(lab.processIds("alpha")).isEmpty();
             var status = lab.status().nodes().getFirst();
@@ -51,7 +51,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             lab.killProcesses("bravo");
 
             awaitCondition(() -> finRstCount(lab) > 0);
-            assertThatThrownBy(() -> lab.kill("alpha"))
+            assertThatThrownBy(() -> lab.cutPower("alpha"))
                     .hasMessageContainingAll("alpha", "already off");
         }
     }
@@ -63,7 +63,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             Files.writeString(lab.dataDirectory("alpha").resolve("journal"), "kept");
             var runtimeFile = lab.directory().resolve("alpha/run/socket");
             Files.writeString(runtimeFile, "lost");
-            lab.kill("alpha");
+            lab.cutPower("alpha");
 
             assertThat(lab.start("alpha")).isTrue();
             lab.awaitReady(TIMEOUT);
@@ -74,7 +74,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             assertThat(runtimeFile).doesNotExist();
             assertThat(lab.status().nodes().getFirst().bootCount()).isEqualTo(2);
             // The node receives traffic again.
-            send(lab, "bravo", "alpha", "welcome");
+            sendDatagram(lab, "bravo", "alpha", "welcome");
             awaitCondition(() -> hasReceived(lab, "alpha", "welcome"));
         }
     }
@@ -85,7 +85,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             var firstBootId = alphaBootId(lab);
             var originalPid = lab.status().nodes().getFirst().jvmPid();
 
-            lab.crash("alpha");
+            lab.crashNodeProcess("alpha");
             awaitCondition(() -> !lab.status().nodes().getFirst().jvmPid().equals(originalPid));
             lab.awaitReady(TIMEOUT);
 
@@ -113,7 +113,7 @@ class LabFaultTest extends FakeNodeLabFixture {
 
             assertThat(lab.processIds("alpha")).hasSize(1);
 
-            lab.kill("alpha");
+            lab.cutPower("alpha");
 
             assertThat(lab.processIds("alpha")).isEmpty();
         }
@@ -125,14 +125,14 @@ class LabFaultTest extends FakeNodeLabFixture {
             lab.pause("bravo");
 
             assertThat(lab.status().nodes().get(1).state()).isEqualTo(State.PAUSED);
-            assertThat(LabApi.notReadyReason(lab.api("bravo"))).contains("not responding");
+            assertThat(LabApi.notReadyReason(lab.apiUri("bravo"))).contains("not responding");
 
             lab.resume("bravo");
 
             awaitAllReady(lab);
 
             lab.pause("bravo");
-            lab.kill("bravo");
+            lab.cutPower("bravo");
 
             assertThat(lab.processIds("bravo")).isEmpty();
         }
@@ -144,7 +144,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             lab.limitBandwidth("alpha", 1);
             assertThat(rateLimits(lab)).hasSize(2).allMatch(limit -> limit.contains("rate 1Mbit"));
 
-            lab.heal("alpha");
+            lab.healNetwork("alpha");
 
             assertThat(rateLimits(lab)).isEmpty();
         }
@@ -163,29 +163,29 @@ class LabFaultTest extends FakeNodeLabFixture {
         try (var lab = Lab.up(options(LAB_NAME))) {
             installFinRstCounter(lab);
 
-            lab.cut("alpha", Direction.OUT);
+            lab.cutNetwork("alpha", Direction.OUT);
             assertThat(alphaLink(lab)).isEqualTo(Link.CUT_OUT);
-            assertDelivery(lab, "1", false, true);
+            assertDeliveryFromAndToAlpha(lab, "1", false, true);
 
-            lab.heal("alpha");
+            lab.healNetwork("alpha");
             assertThat(alphaLink(lab)).isEqualTo(Link.UP);
-            assertDelivery(lab, "2", true, true);
+            assertDeliveryFromAndToAlpha(lab, "2", true, true);
 
-            lab.cut("alpha", Direction.IN);
+            lab.cutNetwork("alpha", Direction.IN);
             assertThat(alphaLink(lab)).isEqualTo(Link.CUT_IN);
-            assertDelivery(lab, "3", true, false);
+            assertDeliveryFromAndToAlpha(lab, "3", true, false);
 
-            lab.cut("alpha", Direction.BOTH);
+            lab.cutNetwork("alpha", Direction.BOTH);
             assertThat(alphaLink(lab)).isEqualTo(Link.CUT);
-            assertDelivery(lab, "4", false, false);
+            assertDeliveryFromAndToAlpha(lab, "4", false, false);
             // A cut is idempotent, and affects neither the API nor other nodes.
-            lab.cut("alpha", Direction.BOTH);
+            lab.cutNetwork("alpha", Direction.BOTH);
             awaitAllReady(lab);
-            send(lab, "bravo", "witness", "unaffected");
+            sendDatagram(lab, "bravo", "witness", "unaffected");
             awaitCondition(() -> hasReceived(lab, "witness", "unaffected"));
 
-            lab.heal("alpha");
-            assertDelivery(lab, "5", true, true);
+            lab.healNetwork("alpha");
+            assertDeliveryFromAndToAlpha(lab, "5", true, true);
             assertThat(finRstCount(lab)).isZero();
             assertThat(lab.lastLogLines("bravo", 100))
                     .noneMatch(line -> line.contains("ended") || line.contains("exited"));
@@ -195,23 +195,23 @@ class LabFaultTest extends FakeNodeLabFixture {
     @Test
     void networkCutBetweenTwoNodesDoesNotAffectOthers() {
         try (var lab = Lab.up(options(LAB_NAME))) {
-            lab.cut("alpha", "bravo", Direction.OUT);
+            lab.cutNetwork("alpha", "bravo", Direction.OUT);
             assertThat(alphaLink(lab)).isEqualTo(Link.CUT_PAIR);
-            assertDelivery(lab, "1", false, true);
+            assertDeliveryFromAndToAlpha(lab, "1", false, true);
 
-            lab.cut("alpha", "bravo", Direction.BOTH);
-            assertDelivery(lab, "2", false, false);
-            send(lab, "alpha", "witness", "from alpha");
-            send(lab, "bravo", "witness", "from bravo");
+            lab.cutNetwork("alpha", "bravo", Direction.BOTH);
+            assertDeliveryFromAndToAlpha(lab, "2", false, false);
+            sendDatagram(lab, "alpha", "witness", "from alpha");
+            sendDatagram(lab, "bravo", "witness", "from bravo");
             awaitCondition(() ->
                     hasReceived(lab, "witness", "from alpha")
                             && hasReceived(lab, "witness", "from bravo"));
 
             // Healing either node removes the cut.
-            lab.heal("bravo");
+            lab.healNetwork("bravo");
             assertThat(alphaLink(lab)).isEqualTo(Link.UP);
-            assertDelivery(lab, "3", true, true);
-            assertThatThrownBy(() -> lab.cut("alpha", "alpha", Direction.BOTH))
+            assertDeliveryFromAndToAlpha(lab, "3", true, true);
+            assertThatThrownBy(() -> lab.cutNetwork("alpha", "alpha", Direction.BOTH))
                     .isInstanceOf(LabException.class);
         }
     }
@@ -244,7 +244,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             new LabNetwork(state).cutFor(state.node("alpha"), Duration.ofMillis(1500));
 
             awaitCondition(() -> alphaLink(lab) == Link.UP);
-            assertDelivery(lab, "1", true, true);
+            assertDeliveryFromAndToAlpha(lab, "1", true, true);
         }
     }
 
@@ -279,7 +279,7 @@ class LabFaultTest extends FakeNodeLabFixture {
 
     @Test
     void workingFenceAgentCutsPowerAndReportsOff() {
-        try (var lab = Lab.up(options(LAB_NAME).withFence(FenceBehavior.WORKS))) {
+        try (var lab = Lab.up(options(LAB_NAME).withFenceAgents(FenceBehavior.WORKS))) {
             installFinRstCounter(lab);
             assertThat(runFenceAgent(lab, "alpha", "status")).isZero();
 
@@ -294,7 +294,7 @@ class LabFaultTest extends FakeNodeLabFixture {
             assertThat(lab.start("alpha")).isTrue();
             lab.awaitReady(TIMEOUT);
             assertThat(runFenceAgent(lab, "alpha", "status")).isZero();
-            lab.kill("bravo");
+            lab.cutPower("bravo");
             assertThat(runFenceAgent(lab, "bravo", "off")).isZero();
             assertThat(runFenceAgent(lab, "bravo", "status")).isEqualTo(2);
         }
@@ -302,8 +302,8 @@ class LabFaultTest extends FakeNodeLabFixture {
 
     @Test
     void fenceAgentKillsProcessBlockedOnHungDisk() {
-        try (var lab = Lab.up(options(LAB_NAME).withFence(FenceBehavior.WORKS))) {
-            lab.fail("alpha", ComponentFault.DISK_HANG);
+        try (var lab = Lab.up(options(LAB_NAME).withFenceAgents(FenceBehavior.WORKS))) {
+            lab.injectFault("alpha", ComponentFault.DISK_HANG);
             blockProcessOnDisk(lab);
 
             assertThat(runFenceAgent(lab, "alpha", "off")).isZero();
@@ -314,7 +314,7 @@ class LabFaultTest extends FakeNodeLabFixture {
 
     @Test
     void lyingFenceAgentLeavesServerRunning() {
-        try (var lab = Lab.up(options(LAB_NAME).withFence(FenceBehavior.LIES))) {
+        try (var lab = Lab.up(options(LAB_NAME).withFenceAgents(FenceBehavior.LIES))) {
             assertThat(runFenceAgent(lab, "alpha", "off")).isZero();
             assertThat(runFenceAgent(lab, "alpha", "status")).isEqualTo(2);
             awaitAllReady(lab);
@@ -324,19 +324,19 @@ class LabFaultTest extends FakeNodeLabFixture {
     // --- helpers ---
 
     private static JsonNode alphaClocks(Lab lab) {
-        return LabApi.get(List.of(lab.api("alpha")), "/clock").orElseThrow();
+        return LabApi.get(List.of(lab.apiUri("alpha")), "/clock").orElseThrow();
     }
 
     /**
      * Runs a server's fence agent (its remote power switch) as the witness would, and returns the
      * exit code. For the {@code status} action, 0 means on and 2 means off.
      */
-    private static int runFenceAgent(Lab lab, String victim, String action) {
+    private static int runFenceAgent(Lab lab, String server, String action) {
         var agentConfig =
                 Shell.run("cat", lab.directory().resolve("witness/belay.conf").toString())
                         .lines()
                         .map(String::strip)
-                        .filter(line -> line.startsWith(victim + " { program"))
+                        .filter(line -> line.startsWith(server + " { program"))
                         .findFirst()
                         .orElseThrow();
         var program = agentConfig.replaceAll(".*program = \"([^\"]+)\".*", "$1");
@@ -406,7 +406,7 @@ class LabFaultTest extends FakeNodeLabFixture {
     }
 
     /** Sends a UDP datagram. */
-    private static void send(Lab lab, String from, String to, String text) {
+    private static void sendDatagram(Lab lab, String from, String to, String text) {
         Shell.run(
                 "ip",
                 "netns",
@@ -421,10 +421,10 @@ class LabFaultTest extends FakeNodeLabFixture {
         return lab.lastLogLines(node, 1000).contains("received " + text);
     }
 
-    private static void assertDelivery(
+    private static void assertDeliveryFromAndToAlpha(
             Lab lab, String messageId, boolean expectOutbound, boolean expectInbound) {
-        send(lab, "alpha", "bravo", "out" + messageId);
-        send(lab, "bravo", "alpha", "in" + messageId);
+        sendDatagram(lab, "alpha", "bravo", "out" + messageId);
+        sendDatagram(lab, "bravo", "alpha", "in" + messageId);
         if (expectOutbound) {
             awaitCondition(() -> hasReceived(lab, "bravo", "out" + messageId));
         }

@@ -34,9 +34,9 @@ class LabPlanTest {
         "1, 5, witness witness2 witness3 witness4 witness5",
     })
     void picksAtMostFiveVotersAndPrefersWitnesses(
-            int servers, int witnesses, String expectedVoters) {
+            int serverCount, int witnessCount, String expectedVoters) {
         var names =
-                LabPlan.nodes(servers, witnesses).stream()
+                LabPlan.nodes(serverCount, witnessCount).stream()
                         .filter(LabPlan.PlannedNode::voter)
                         .map(LabPlan.PlannedNode::name)
                         .toList();
@@ -46,8 +46,8 @@ class LabPlanTest {
 
     @ParameterizedTest
     @CsvSource({"0, 1", "11, 1", "2, -1", "2, 6"})
-    void rejectsInvalidNodeCounts(int servers, int witnesses) {
-        assertThatThrownBy(() -> LabPlan.nodes(servers, witnesses))
+    void rejectsInvalidNodeCounts(int serverCount, int witnessCount) {
+        assertThatThrownBy(() -> LabPlan.nodes(serverCount, witnessCount))
                 .isInstanceOf(LabException.class)
                 .hasMessageContaining("a lab must have");
     }
@@ -86,9 +86,9 @@ class LabPlanTest {
     @Test
     void interfaceNamesFitKernelLimit() {
         var maxLength = 15;
-        assertThat(LabPlan.uplink(99, 14)).hasSizeLessThanOrEqualTo(maxLength);
+        assertThat(LabPlan.uplinkName(99, 14)).hasSizeLessThanOrEqualTo(maxLength);
         for (var node : LabPlan.nodes(10, 5)) {
-            assertThat(LabPlan.switchPort(node.name())).hasSizeLessThanOrEqualTo(maxLength);
+            assertThat(LabPlan.switchPortName(node.name())).hasSizeLessThanOrEqualTo(maxLength);
             // A dash would break the parsing of namespace names, which end in "-NODE".
             assertThat(node.name()).doesNotContain("-");
         }

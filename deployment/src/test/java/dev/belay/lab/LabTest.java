@@ -28,13 +28,13 @@ class LabTest extends FakeNodeLabFixture {
 
         awaitAllReady(lab);
         assertThat(lab.nodes()).containsExactly("alpha", "bravo", "witness");
-        assertThat(lab.api("bravo").getHost()).startsWith("10.91.").endsWith(".12");
+        assertThat(lab.apiUri("bravo").getHost()).startsWith("10.91.").endsWith(".12");
         var pids = lab.nodes().stream().flatMap(node -> lab.processIds(node).stream()).toList();
         assertThat(pids).hasSize(6);
 
         lab.down();
 
-        assertThat(pids).noneMatch(pid -> ProcessHandle.of(pid).isPresent() && !isZombie(pid));
+        assertThat(pids).noneMatch(pid -> ProcessHandle.of(pid).isPresent() && !isZombieOrGone(pid));
         assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
         assertThat(home).isEmptyDirectory();
         awaitCondition(() -> loopDeviceFilesUnder(home).isEmpty());
@@ -49,7 +49,7 @@ class LabTest extends FakeNodeLabFixture {
                 var thirdLab = Lab.up(options(LAB_NAME + "-3").withHome(otherHome))) {
             var labs = List.of(firstLab, secondLab, thirdLab);
             labs.forEach(FakeNodeLabFixture::awaitAllReady);
-            assertThat(labs).extracting(LabTest::clientNetwork).doesNotHaveDuplicates();
+            assertThat(labs).extracting(LabTest::clientSubnet).doesNotHaveDuplicates();
             assertThat(Lab.list(home)).containsExactly(LAB_NAME, LAB_NAME + "-2");
             assertThat(Lab.list(otherHome)).containsExactly(LAB_NAME + "-3");
 
@@ -60,8 +60,8 @@ class LabTest extends FakeNodeLabFixture {
         }
     }
 
-    private static String clientNetwork(Lab lab) {
-        return lab.api("alpha").getHost().replaceFirst("[0-9]+$", "0/24");
+    private static String clientSubnet(Lab lab) {
+        return lab.apiUri("alpha").getHost().replaceFirst("[0-9]+$", "0/24");
     }
 
     @Test
@@ -72,7 +72,7 @@ class LabTest extends FakeNodeLabFixture {
                     .hasMessageContaining("already up");
             awaitAllReady(lab);
 
-            Lab.up(options(LAB_NAME).withReplace(true));
+            Lab.up(options(LAB_NAME).withReplaceExisting(true));
 
             awaitAllReady(lab);
         }
@@ -81,9 +81,9 @@ class LabTest extends FakeNodeLabFixture {
     @Test
     void startupRemovesLabsWhoseOwnerWasKilled() throws Exception {
         var initialKernelObjects = kernelObjects();
-        var runningLabOwner = startBoundLab(LAB_NAME + "-o");
+        var runningLabOwner = startLabOwnerProcess(LAB_NAME + "-o");
         awaitCondition(() -> Lab.list(home).contains(LAB_NAME + "-o") && isUp(LAB_NAME + "-o"));
-        var startingLabOwner = startBoundLab(LAB_NAME + "-h");
+        var startingLabOwner = startLabOwnerProcess(LAB_NAME + "-h");
         awaitCondition(() -> NodeProcesses.namespaces().contains("belay-" + LAB_NAME + "-h-bravo"));
         assertThat(Lab.list(home)).containsExactly(LAB_NAME + "-h", LAB_NAME + "-o");
 
@@ -124,7 +124,7 @@ class LabTest extends FakeNodeLabFixture {
 
     // --- helpers ---
 
-    private Process startBoundLab(String name) throws IOException {
+    private Process startLabOwnerProcess(String name) throws IOException {
         var command = new ArrayList<>(javaCommand("dev.belay.lab.BoundLab"));
         command.addAll(List.of(home.toString(), name));
         command.addAll(fakeNodeCommand());
@@ -153,7 +153,7 @@ class LabTest extends FakeNodeLabFixture {
         return kernelObjects;
     }
 
-    private static boolean isZombie(long pid) {
+    private static boolean isZombieOrGone(long pid) {
         try {
             return Files.readString(Path.of("/proc/" + pid + "/stat")).contains(") Z ");
         } catch (IOException e) {

@@ -28,13 +28,13 @@ class SteadyClientTest {
                 var serverSideSocket = server.accept()) {
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> client.stats().longestWait().compareTo(minWait) > 0);
-            assertThat(client.stats().replies()).isZero();
+            assertThat(client.stats().replyCount()).isZero();
 
             Thread.ofVirtual().start(() -> echo(serverSideSocket));
-            var stats = client.awaitSettledStats();
+            var stats = client.awaitMoreReplies();
 
             assertThat(stats.isErrorFree()).isTrue();
-            assertThat(stats.replies()).isPositive();
+            assertThat(stats.replyCount()).isPositive();
             assertThat(stats.longestWait()).isGreaterThan(minWait);
         }
     }

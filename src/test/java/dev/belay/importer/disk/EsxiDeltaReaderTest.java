@@ -37,7 +37,7 @@ class EsxiDeltaReaderTest {
                 StandardOpenOption.WRITE);
     }
 
-    private static void read(FileChannel file, VhdxReader.Sink sink) throws IOException {
+    private static void copyChanges(FileChannel file, VhdxReader.Sink sink) throws IOException {
         new EsxiDeltaReader(file, "delta").copyChanges(sink, _ -> {});
     }
 
@@ -52,7 +52,7 @@ class EsxiDeltaReaderTest {
                 System.arraycopy(block, 0, expected, offset.intValue(), block.length));
 
         try (var file = writeAndOpenDeltaFile(format, directory)) {
-            read(
+            copyChanges(
                     file,
                     (offset, data, length) ->
                             System.arraycopy(data, 0, actual, (int) offset, length));
@@ -68,7 +68,7 @@ class EsxiDeltaReaderTest {
         try (var file = writeAndOpenDeltaFile(format, directory)) {
             file.truncate(file.size() - 1);
 
-            assertThatThrownBy(() -> read(file, (_, _, _) -> {})).hasMessageContaining("truncated");
+            assertThatThrownBy(() -> copyChanges(file, (_, _, _) -> {})).hasMessageContaining("truncated");
         }
     }
 
@@ -80,15 +80,15 @@ class EsxiDeltaReaderTest {
         try (var file = writeAndOpenDeltaFile(format, directory)) {
             for (int round = 0; round < Integer.getInteger("fuzz.rounds", 60); round++) {
                 int position = List.of(0, 128, 192, 2048, 2560).get(round % 5) + random.nextInt(32);
-                var original = ByteBuffer.allocate(1);
-                file.read(original, position);
+                var originalByte = ByteBuffer.allocate(1);
+                file.read(originalByte, position);
                 file.write(ByteBuffer.wrap(new byte[] {(byte) random.nextInt()}), position);
                 try {
-                    read(file, (_, data, length) -> assertThat(length).isBetween(1, data.length));
+                    copyChanges(file, (_, data, length) -> assertThat(length).isBetween(1, data.length));
                 } catch (ImportException _) {
                     rejectedCount++;
                 }
-                file.write(original.flip(), position);
+                file.write(originalByte.flip(), position);
             }
         }
         assertThat(rejectedCount).isPositive();

@@ -23,8 +23,8 @@ import java.util.stream.Stream;
  */
 public final class KryoNames implements KryoTypes.Registry {
     private final Map<Class<?>, String> labels = new HashMap<>();
-    private final Map<Class<?>, String> extensibleCounts = new HashMap<>();
-    private final Map<Object, Integer> introducedIn = new HashMap<>();
+    private final Map<Class<?>, String> extensibleLayoutPrefixes = new HashMap<>();
+    private final Map<Object, Integer> sinceVersions = new HashMap<>();
     private final Map<String, Class<?>> typesByManifest = new TreeMap<>();
     private final Map<String, Class<?>> eventTypesByManifest = new TreeMap<>();
 
@@ -49,7 +49,7 @@ public final class KryoNames implements KryoTypes.Registry {
 
     public List<String> lines() {
         var lines = new ArrayList<String>();
-        typesByManifest.forEach((name, type) -> lines.add("manifest " + name + " " + label(type)));
+        typesByManifest.forEach((manifest, type) -> lines.add("manifest " + manifest + " " + label(type)));
         labels.forEach((type, label) ->
                 lines.add("kryo " + label + sinceSuffix(type) + " " + describeLayout(type)));
         return lines;
@@ -65,10 +65,10 @@ public final class KryoNames implements KryoTypes.Registry {
         }
         var components = type.getRecordComponents();
         var positions =
-                extensibleCounts.containsKey(type)
+                extensibleLayoutPrefixes.containsKey(type)
                         ? IntStream.range(0, components.length)
-                        : IntStream.of(RecordLayout.of(type).sortedPositions());
-        return extensibleCounts.getOrDefault(type, "")
+                        : IntStream.of(RecordLayout.of(type).positionsInNameOrder());
+        return extensibleLayoutPrefixes.getOrDefault(type, "")
                 + positions
                         .mapToObj(position -> describeComponent(components[position], position))
                         .toList();
@@ -93,8 +93,8 @@ public final class KryoNames implements KryoTypes.Registry {
     }
 
     private String sinceSuffix(Object typeOrConstant) {
-        return introducedIn.containsKey(typeOrConstant)
-                ? " since " + introducedIn.get(typeOrConstant)
+        return sinceVersions.containsKey(typeOrConstant)
+                ? " since " + sinceVersions.get(typeOrConstant)
                 : "";
     }
 
@@ -125,14 +125,14 @@ public final class KryoNames implements KryoTypes.Registry {
     public <R extends Record> void extensible(
             int id, R defaults, int initialCount, int... laterCounts) {
         nested(id, defaults.getClass());
-        extensibleCounts.put(
+        extensibleLayoutPrefixes.put(
                 defaults.getClass(),
                 "growing " + initialCount + Arrays.toString(laterCounts) + " ");
     }
 
     @Override
     public void since(int version, Object... additions) {
-        Stream.of(additions).forEach(addition -> introducedIn.put(addition, version));
+        Stream.of(additions).forEach(addition -> sinceVersions.put(addition, version));
     }
 
     @Override

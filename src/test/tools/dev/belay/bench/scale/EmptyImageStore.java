@@ -1,7 +1,7 @@
 package dev.belay.bench.scale;
 
 import dev.belay.model.ClusterImage;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
 import java.io.InputStream;
@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  */
 final class EmptyImageStore implements ImageStore {
     @Override
-    public CompletionStage<GuestChannel> read(ClusterImage image) {
+    public CompletionStage<DataChannel> read(ClusterImage image) {
         return CompletableFuture.failedFuture(unsupported());
     }
 

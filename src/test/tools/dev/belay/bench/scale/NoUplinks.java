@@ -20,7 +20,7 @@ final class NoUplinks implements Uplinks {
 
     @Override
     public Uplink inspect(String bridge) {
-        throw noBridge(bridge);
+        throw noBridgeError(bridge);
     }
 
     @Override
@@ -32,7 +32,7 @@ final class NoUplinks implements Uplinks {
     }
 
     @Override
-    public CompletionStage<Void> prepare(UplinkFailover failover) {
+    public CompletionStage<Void> prepareReroute(UplinkFailover failover) {
         return reject(failover);
     }
 
@@ -43,24 +43,24 @@ final class NoUplinks implements Uplinks {
 
     @Override
     public CompletionStage<Void> restoreGuestRoute(String bridge) {
-        return CompletableFuture.failedFuture(noBridge(bridge));
+        return CompletableFuture.failedFuture(noBridgeError(bridge));
     }
 
     @Override
-    public CompletionStage<Void> lend(UplinkFailover failover) {
+    public CompletionStage<Void> lendUplink(UplinkFailover failover) {
         return reject(failover);
     }
 
     @Override
-    public CompletionStage<Void> endLoan(UplinkFailover failover) {
+    public CompletionStage<Void> stopLendingUplink(UplinkFailover failover) {
         return reject(failover);
     }
 
     private static CompletionStage<Void> reject(UplinkFailover failover) {
-        return CompletableFuture.failedFuture(noBridge(failover.bridge()));
+        return CompletableFuture.failedFuture(noBridgeError(failover.bridge()));
     }
 
-    private static IllegalArgumentException noBridge(String bridge) {
+    private static IllegalArgumentException noBridgeError(String bridge) {
         return new IllegalArgumentException("A simulated server has no bridge named " + bridge);
     }
 }

@@ -58,7 +58,7 @@ public final class NodeProcess {
         this.process = process;
     }
 
-    static NodeProcess start(String name, Path config, Path log) {
+    static NodeProcess start(String name, Path config, Path logFile) {
         var command = new ArrayList<String>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(JVM_OPTIONS);
@@ -71,18 +71,18 @@ public final class NodeProcess {
         try {
             var node =
                     new NodeProcess(new ProcessBuilder(command).redirectErrorStream(true).start());
-            Thread.ofVirtual().name("listen-to-" + name).start(() -> node.readOutput(log));
+            Thread.ofVirtual().name("listen-to-" + name).start(() -> node.readOutput(logFile));
             return node;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private void readOutput(Path log) {
+    private void readOutput(Path logFile) {
         try (var lines = new BufferedReader(process.inputReader(StandardCharsets.UTF_8));
                 var logWriter =
                         Files.newBufferedWriter(
-                                log, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
+                                logFile, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
             for (var line = lines.readLine(); line != null; line = lines.readLine()) {
                 if (!enqueueIfReply(line)) {
                     logWriter.write(line);
@@ -109,7 +109,7 @@ public final class NodeProcess {
      * Returns the names of the VMs whose entity (the actor that manages a VM) runs on this node.
      * The set is empty if the node is starting or has exited.
      */
-    public Set<String> coordinatedVms() {
+    public Set<String> supervisedVms() {
         return process.isAlive()
                 ? Stream.of(query(Statistic.COORDINATED_VMS).split(" ", -1))
                         .filter(name -> !name.isEmpty())

@@ -26,7 +26,7 @@ public final class ScaleMeasurement {
      * @param settings configuration overrides for all nodes
      */
     public record Plan(
-            int vms, Duration idleTime, Map<String, Object> settings, Consumer<String> progress) {}
+            int vmCount, Duration idleTime, Map<String, Object> settings, Consumer<String> progress) {}
 
     /**
      * The results for one VM count. CPU usage is a percentage of one core, measured while the
@@ -39,12 +39,12 @@ public final class ScaleMeasurement {
      * @param witnessRestartTime the time from killing the witness until it is ready again
      * @param entityRecoveryTime the time from killing the witness until the entities of all running
      *     VMs have restarted
-     * @param affectedVms the number of VMs on the server that the benchmark kills
+     * @param affectedVmCount the number of VMs on the server that the benchmark kills
      * @param placementTime the time to assign those VMs to another server, once the killed server
      *     is confirmed to be down
      */
     public record Costs(
-            int vms,
+            int vmCount,
             int runningVms,
             double witnessCpuPercent,
             double serverCpuPercent,
@@ -53,12 +53,12 @@ public final class ScaleMeasurement {
             Duration listTime,
             Duration witnessRestartTime,
             Duration entityRecoveryTime,
-            int affectedVms,
+            int affectedVmCount,
             Duration placementTime) {}
 
     private record Restart(Duration timeToReady, Duration entityRecoveryTime) {}
 
-    private record Failover(int vms, Duration placementTime) {}
+    private record Failover(int vmCount, Duration placementTime) {}
 
     private final SimulatedCluster cluster;
     private final SimulatedVms vms;
@@ -77,18 +77,18 @@ public final class ScaleMeasurement {
     }
 
     private Costs measure() {
-        int runningVms = Math.min(MAX_RUNNING_VMS, plan.vms());
-        plan.progress().accept("creating %d VMs".formatted(plan.vms()));
+        int runningVmCount = Math.min(MAX_RUNNING_VMS, plan.vmCount());
+        plan.progress().accept("creating %d VMs".formatted(plan.vmCount()));
         var createTime =
                 measureDuration(
                                 () -> {
-                                    vms.create(plan.vms() - runningVms, false);
-                                    vms.create(runningVms, true);
+                                    vms.create(plan.vmCount() - runningVmCount, false);
+                                    vms.create(runningVmCount, true);
                                 })
-                        .dividedBy(plan.vms());
+                        .dividedBy(plan.vmCount());
         SimulatedCluster.sleep(SETTLE_TIME);
         plan.progress().accept("... idling for %d s".formatted(plan.idleTime().toSeconds()));
-        var cpuPercent = measureIdleCpuPercent();
+        var cpuPercentPerNode = measureIdleCpuPercent();
         double heapMiB = cluster.node(SimulatedCluster.WITNESS).liveHeapBytes() / MIB;
         var listTime =
                 measureDuration(() -> cluster.get(SimulatedCluster.SERVERS.getFirst(), "vms"));
@@ -98,16 +98,16 @@ public final class ScaleMeasurement {
         plan.progress().accept("... killing a server");
         var failover = measureFailover(SimulatedCluster.SERVERS.getLast());
         return new Costs(
-                plan.vms(),
-                runningVms,
-                cpuPercent.getLast(),
-                Math.max(cpuPercent.getFirst(), cpuPercent.get(1)),
+                plan.vmCount(),
+                runningVmCount,
+                cpuPercentPerNode.getLast(),
+                Math.max(cpuPercentPerNode.getFirst(), cpuPercentPerNode.get(1)),
                 heapMiB,
                 createTime,
                 listTime,
                 restart.timeToReady(),
                 restart.entityRecoveryTime(),
-                failover.vms(),
+                failover.vmCount(),
                 failover.placementTime());
     }
 
@@ -126,12 +126,12 @@ public final class ScaleMeasurement {
     }
 
     private Restart measureWitnessRestart() {
-        var runningVms = vms.runningVmNames();
+        var runningVmNames = vms.runningVmNames();
         long startNanos = System.nanoTime();
-        cluster.kill(SimulatedCluster.WITNESS);
-        cluster.start(SimulatedCluster.WITNESS);
+        cluster.killNode(SimulatedCluster.WITNESS);
+        cluster.startNode(SimulatedCluster.WITNESS);
         SimulatedCluster.await(
-                "coordinators", () -> cluster.coordinatedVms().containsAll(runningVms));
+                "coordinators", () -> cluster.vmsWithEntity().containsAll(runningVmNames));
         var entityRecoveryTime = Duration.ofNanos(System.nanoTime() - startNanos);
         cluster.awaitReady();
         return new Restart(Duration.ofNanos(System.nanoTime() - startNanos), entityRecoveryTime);
@@ -143,10 +143,10 @@ public final class ScaleMeasurement {
      */
     private Failover measureFailover(String server) {
         var unplacedVms = vms.vmNamesOn(server);
-        int affectedVms = unplacedVms.size();
+        int affectedVmCount = unplacedVms.size();
         var events = new EventPager(cluster, SimulatedCluster.SERVERS.getFirst());
         events.skipToEnd();
-        cluster.kill(server);
+        cluster.killNode(server);
         var fencedAt = Instant.MAX;
         var lastPlacedAt = Instant.MIN;
         while (!unplacedVms.isEmpty()) {
@@ -162,8 +162,8 @@ public final class ScaleMeasurement {
             }
         }
         return new Failover(
-                affectedVms,
-                affectedVms == 0 ? Duration.ZERO : Duration.between(fencedAt, lastPlacedAt));
+                affectedVmCount,
+                affectedVmCount == 0 ? Duration.ZERO : Duration.between(fencedAt, lastPlacedAt));
     }
 
     private static Duration measureDuration(Runnable work) {

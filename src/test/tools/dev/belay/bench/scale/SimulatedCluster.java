@@ -42,7 +42,7 @@ public final class SimulatedCluster implements AutoCloseable {
     private final Map<String, String> addresses = new LinkedHashMap<>();
     private final Map<String, NodeProcess> nodes = new ConcurrentSkipListMap<>();
     private final Map<String, Object> settings;
-    private final Map<String, String> absentAddresses = new LinkedHashMap<>();
+    private final Map<String, String> absentServerAddresses = new LinkedHashMap<>();
     private volatile boolean closed;
 
     private SimulatedCluster(Path directory, Map<String, Object> settings, int absentServerCount) {
@@ -55,7 +55,7 @@ public final class SimulatedCluster implements AutoCloseable {
         addresses.put("beta", subnetPrefix + 2);
         addresses.put(WITNESS, subnetPrefix + 3);
         for (int k = 1; k <= absentServerCount; k++) {
-            absentAddresses.put("absent" + k, subnetPrefix + (3 + k));
+            absentServerAddresses.put("absent" + k, subnetPrefix + (3 + k));
         }
     }
 
@@ -78,7 +78,7 @@ public final class SimulatedCluster implements AutoCloseable {
                     new SimulatedCluster(
                             Files.createTempDirectory("belay-scale"), settings, absentServerCount);
             try {
-                cluster.addresses.keySet().forEach(cluster::start);
+                cluster.addresses.keySet().forEach(cluster::startNode);
                 cluster.awaitReady();
                 return cluster;
             } catch (RuntimeException e) {
@@ -90,18 +90,18 @@ public final class SimulatedCluster implements AutoCloseable {
         }
     }
 
-    public void start(String name) {
+    public void startNode(String name) {
         var node = NodeProcess.start(name, writeConfig(name), directory.resolve(name + ".log"));
         nodes.put(name, node);
         // Restart the node, as a supervisor would.
         node.onUnexpectedExit(() -> {
             if (!closed) {
-                start(name);
+                startNode(name);
             }
         });
     }
 
-    public void kill(String node) {
+    public void killNode(String node) {
         node(node).kill();
     }
 
@@ -129,9 +129,9 @@ public final class SimulatedCluster implements AutoCloseable {
      * Returns the names of the VMs whose entity (the actor that manages a VM) is running on any
      * node.
      */
-    public Set<String> coordinatedVms() {
+    public Set<String> vmsWithEntity() {
         var vms = new HashSet<String>();
-        nodes.values().forEach(node -> vms.addAll(node.coordinatedVms()));
+        nodes.values().forEach(node -> vms.addAll(node.supervisedVms()));
         return vms;
     }
 
@@ -205,7 +205,7 @@ public final class SimulatedCluster implements AutoCloseable {
     private Path writeConfig(String nodeName) {
         var home = directory.resolve(nodeName);
         var nodeList =
-                Stream.concat(addresses.entrySet().stream(), absentAddresses.entrySet().stream())
+                Stream.concat(addresses.entrySet().stream(), absentServerAddresses.entrySet().stream())
                         .map(node ->
                                 "{ name = %s, address = %s, role = %s, voter = %s }"
                                         .formatted(

@@ -10,7 +10,7 @@ import dev.belay.decision.cluster.TransferProgress;
 import dev.belay.decision.status.Concern;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
@@ -20,7 +20,7 @@ import dev.belay.replica.BackupStore;
 import dev.belay.replica.ConsoleLog;
 import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import dev.belay.replica.ImageStore;
@@ -62,12 +62,12 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public List<String> problems() {
+    public List<String> installationProblems() {
         return List.of();
     }
 
     @Override
-    public Optional<QemuInfo> qemu() {
+    public Optional<QemuInfo> qemuInfo() {
         return Optional.of(
                 new QemuInfo(
                         "simulated",
@@ -94,7 +94,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<Void> remove(DiskFile file) {
+    public CompletionStage<Void> deleteDiskFile(DiskFile file) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated server has no disk files.", false));
     }
@@ -115,13 +115,13 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<GuestChannel> open(VmName vm, GuestEndpoint endpoint) {
+    public CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no " + endpoint.displayName(), false));
     }
 
     @Override
-    public CompletionStage<GuestChannel> backUp(BackupJob job) {
+    public CompletionStage<DataChannel> backUp(BackupJob job) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
     }
@@ -153,10 +153,10 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
 
     @Override
     public CompletionStage<ReplicaStatus> start(
-            RunRight runRight, VmSpec spec, DiskHistory diskHistory) {
-        var status = new ReplicaStatus(runRight, true, STATUS_DETAIL);
-        writeReplicaFile(runRight);
-        replicas.put(runRight.vm(), status);
+            ReplicaId replicaId, VmSpec spec, DiskHistory diskHistory) {
+        var status = new ReplicaStatus(replicaId, true, STATUS_DETAIL);
+        writeReplicaFile(replicaId);
+        replicas.put(replicaId.vm(), status);
         return CompletableFuture.completedFuture(status);
     }
 
@@ -165,7 +165,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
         replicas.computeIfPresent(
                 vm,
                 (_, status) -> {
-                    if (status.runRight().epoch().isAfter(maxEpoch)) {
+                    if (status.replicaId().epoch().isAfter(maxEpoch)) {
                         return status;
                     }
                     deleteReplicaFile(vm);
@@ -180,10 +180,10 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
             Files.createDirectories(directory);
             try (var files = Files.list(directory)) {
                 files.map(SimulatedHypervisor::readReplicaFile)
-                        .forEach(runRight ->
+                        .forEach(replicaId ->
                                 replicas.put(
-                                        runRight.vm(),
-                                        new ReplicaStatus(runRight, true, STATUS_DETAIL)));
+                                        replicaId.vm(),
+                                        new ReplicaStatus(replicaId, true, STATUS_DETAIL)));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -199,7 +199,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<Void> moveDisksAside() {
+    public CompletionStage<Void> archivePreviousClusterDisks() {
         return CompletableFuture.completedFuture(null);
     }
 
@@ -209,7 +209,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<Void> preserveDiskCopies() {
+    public CompletionStage<Void> flushDiskCopies() {
         return CompletableFuture.completedFuture(null);
     }
 
@@ -219,12 +219,12 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public Optional<String> guestProblem(RunRight replica) {
+    public Optional<String> guestProblem(ReplicaId replicaId) {
         return Optional.empty();
     }
 
     @Override
-    public void insertIsos(RunRight replica, List<CdromSpec> drives) {}
+    public void insertIsos(ReplicaId replicaId, List<CdromSpec> drives) {}
 
     @Override
     public void extendDeadline(Incarnation incarnation, long deadline) {}
@@ -236,15 +236,15 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     @Override
     public void setListener(Consumer<ReplicaEvent> listener) {}
 
-    private void writeReplicaFile(RunRight runRight) {
+    private void writeReplicaFile(ReplicaId replicaId) {
         try {
             Files.writeString(
-                    directory.resolve(runRight.vm().value()),
+                    directory.resolve(replicaId.vm().value()),
                     "%d %s %d"
                             .formatted(
-                                    runRight.epoch().value(),
-                                    runRight.server(),
-                                    runRight.incarnation().value()));
+                                    replicaId.epoch().value(),
+                                    replicaId.server(),
+                                    replicaId.incarnation().value()));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -258,10 +258,10 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
         }
     }
 
-    private static RunRight readReplicaFile(Path file) {
+    private static ReplicaId readReplicaFile(Path file) {
         try {
             var fields = Files.readString(file).split(" ", -1);
-            return new RunRight(
+            return new ReplicaId(
                     new VmName(file.getFileName().toString()),
                     new Epoch(Long.parseLong(fields[0])),
                     new ServerName(fields[1]),
@@ -272,13 +272,13 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public CompletionStage<GuestChannel> verify(RunRight replica, boolean repair) {
+    public CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replicaId, boolean repair) {
         return CompletableFuture.failedFuture(
                 new HypervisorException("A simulated VM has no disks", false));
     }
 
     @Override
-    public CompletionStage<Void> growDisks(RunRight replica, List<DiskSpec> disks) {
+    public CompletionStage<Void> growDisks(ReplicaId replicaId, List<DiskSpec> disks) {
         return CompletableFuture.allOf();
     }
 
@@ -288,7 +288,7 @@ final class SimulatedHypervisor implements Replicas, ServerInspector {
     }
 
     @Override
-    public void cancelCopy(RunRight runRight) {}
+    public void cancelDiskCopy(ReplicaId replicaId) {}
 
     @Override
     public BackupStore backups() {

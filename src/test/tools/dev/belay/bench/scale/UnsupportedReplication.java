@@ -6,7 +6,7 @@ import dev.belay.decision.VmInput.Timing;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.replica.HypervisorException;
@@ -29,8 +29,8 @@ final class UnsupportedReplication implements PairOperations {
 
     @Override
     public CompletionStage<PairAddress> prepareSecondary(
-            RunRight secondary,
-            RunRight primary,
+            ReplicaId secondary,
+            ReplicaId primary,
             PairPurpose purpose,
             VmSpec spec,
             DiskHistory diskHistory) {
@@ -39,62 +39,62 @@ final class UnsupportedReplication implements PairOperations {
 
     @Override
     public CompletionStage<List<Timing>> sync(
-            RunRight primary,
-            RunRight secondary,
+            ReplicaId primary,
+            ReplicaId secondary,
             PairAddress address,
             BiConsumer<SyncStage, Integer> progress) {
         return unsupported();
     }
 
     @Override
-    public CompletionStage<Void> awaitLockstep(RunRight secondary, RunRight primary) {
+    public CompletionStage<Void> awaitSync(ReplicaId secondary, ReplicaId primary) {
         return unsupported();
     }
 
     @Override
-    public CompletionStage<List<Timing>> goSolo(RunRight winner, RunRight loser) {
+    public CompletionStage<List<Timing>> goSolo(ReplicaId winner, ReplicaId loser) {
         return unsupported();
     }
 
     @Override
-    public CompletionStage<Void> borrowDisks(RunRight primary, RunRight mirror) {
+    public CompletionStage<Void> borrowDisks(ReplicaId primary, ReplicaId mirror) {
         return unsupported();
     }
 
     @Override
-    public CompletionStage<Void> forceCheckpoint(RunRight primary, RunRight secondary) {
+    public CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
         return unsupported();
     }
 
     @Override
-    public boolean onPeerSilent(RunRight replica) {
+    public boolean onPeerSilent(ReplicaId replica) {
         return true;
     }
 
     @Override
-    public void setProtectionLevel(RunRight replica, ProtectionLevel level) {}
+    public void setProtectionLevel(ReplicaId replica, ProtectionLevel level) {}
 
     @Override
-    public void onLockstepCommitted(RunRight replica, RunRight peer) {}
+    public void onLockstepCommitted(ReplicaId replica, ReplicaId peer) {}
 
     @Override
-    public boolean isPaused(RunRight replica) {
+    public boolean isPaused(ReplicaId replica) {
         return false;
     }
 
     @Override
-    public boolean vouchesFor(RunRight replica, RunRight peer) {
+    public boolean vouchesFor(ReplicaId replica, ReplicaId peer) {
         return false;
     }
 
     @Override
-    public void extendByPeer(RunRight replica, RunRight peer, long deadline) {}
+    public void onVouchedByPeer(ReplicaId replica, ReplicaId peer, long deadline) {}
 
     @Override
-    public void extendForNodeRestart(Incarnation incarnation, Duration extension) {}
+    public void keepAliveForNodeRestart(Incarnation incarnation, Duration extension) {}
 
     @Override
-    public boolean isInRestartGracePeriod(RunRight replica) {
+    public boolean isInRestartGracePeriod(ReplicaId replica) {
         return false;
     }
 }

@@ -114,7 +114,7 @@ public final class LeaseRenewer implements AutoCloseable {
         timer.execute(this::renew);
     }
 
-    public boolean isValid() {
+    public boolean hasValidLease() {
         return bootClock.getAsLong() < validUntilNanos;
     }
 

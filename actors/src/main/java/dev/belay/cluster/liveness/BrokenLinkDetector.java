@@ -25,18 +25,18 @@ final class BrokenLinkDetector {
     /**
      * Updates the set of broken links from the current reachability.
      *
-     * @param observersByUnreachable for each unreachable node, the nodes that cannot reach it
+     * @param observersByUnreachableNode for each unreachable node, the nodes that cannot reach it
      * @param respondingNodes the nodes that are reachable from at least one node in the majority
      *     partition
      * @param now the time on a monotonic clock
      * @return for each node, the peers to which its link is broken
      */
     Map<ServerName, List<ServerName>> update(
-            Map<ServerName, Set<ServerName>> observersByUnreachable,
+            Map<ServerName, Set<ServerName>> observersByUnreachableNode,
             Set<ServerName> respondingNodes,
             Duration now) {
         var brokenLinks = new HashSet<Link>();
-        observersByUnreachable.forEach((unreachableNode, observers) ->
+        observersByUnreachableNode.forEach((unreachableNode, observers) ->
                 observers.forEach(observer -> {
                     if (respondingNodes.contains(unreachableNode)
                             && respondingNodes.contains(observer)) {

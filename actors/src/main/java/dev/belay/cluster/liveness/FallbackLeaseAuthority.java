@@ -39,7 +39,7 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
      */
     private static final Duration FALLBACK_DELAY = Duration.ofSeconds(1);
 
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final int livenessPort;
     private final AtomicLong requestIds = new AtomicLong();
     private volatile @Nullable LeaseAuthority localAuthority;
@@ -50,8 +50,8 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
      */
     private volatile long fallbackAtNanos = System.nanoTime();
 
-    public FallbackLeaseAuthority(NodeDirectory directory, int livenessPort) {
-        this.directory = directory;
+    public FallbackLeaseAuthority(NodeDirectory nodeDirectory, int livenessPort) {
+        this.nodeDirectory = nodeDirectory;
         this.livenessPort = livenessPort;
     }
 
@@ -79,8 +79,8 @@ public final class FallbackLeaseAuthority implements LeaseAuthority {
     }
 
     private List<NodeDirectory.Node> otherVoters() {
-        return directory.nodes().stream()
-                .filter(node -> node.voter() && !node.name().equals(directory.self()))
+        return nodeDirectory.nodes().stream()
+                .filter(node -> node.voter() && !node.name().equals(nodeDirectory.self()))
                 .toList();
     }
 

@@ -74,7 +74,7 @@ public final class LivenessPort implements AutoCloseable {
     static final String API_PROTECTED_REPLY = API_ACCESS_REQUEST + " GUARDED";
     static final String SHUTDOWN_STATUS_REQUEST = PROTOCOL + " leaving";
     static final String SHUTTING_DOWN_REPLY = SHUTDOWN_STATUS_REQUEST + " YES";
-    private static final String USAGE =
+    private static final String USAGE_REPLY =
             PROTOCOL
                     + " refused expected 'look', 'removed UID', 'renew ID SERVER INCARNATION', 'time', 'endpoint', 'leaving', 'remember VERSION' or, of a server, 'qemus'";
 
@@ -82,9 +82,9 @@ public final class LivenessPort implements AutoCloseable {
      * The liveness ports on each node's cluster address.
      *
      * @param node the port on which the node process listens
-     * @param replicas the port on which the watchdogs of the VM processes listen
+     * @param watchdogs the port on which the watchdogs of the VM processes listen
      */
-    public record Ports(int node, int replicas) {}
+    public record Ports(int node, int watchdogs) {}
 
     /**
      * The reply to a status request ({@code look}).
@@ -135,7 +135,7 @@ public final class LivenessPort implements AutoCloseable {
                     .formatted(
                             TIME_REQUEST,
                             clockMillis,
-                            disarmRemaining.number(),
+                            disarmRemaining.periodNumber(),
                             disarmRemaining.duration().toMillis());
         }
 
@@ -315,7 +315,7 @@ public final class LivenessPort implements AutoCloseable {
     private String onRequest(String line) {
         var command = line.substring(0, line.indexOf(' ', PROTOCOL.length() + 1) + 1);
         var handler = handlers.get(handlers.containsKey(line) ? line : command);
-        return handler == null ? USAGE : handler.apply(line);
+        return handler == null ? USAGE_REPLY : handler.apply(line);
     }
 
     private static String onVersionAnnouncement(String line, int version, IntConsumer listener) {
@@ -330,7 +330,7 @@ public final class LivenessPort implements AutoCloseable {
 
     private String onRemovalNotice(String[] tokens, LongConsumer listener) {
         if (tokens.length != 3) {
-            return USAGE;
+            return USAGE_REPLY;
         }
         try {
             listener.accept(Long.parseLong(tokens[2]));
@@ -342,7 +342,7 @@ public final class LivenessPort implements AutoCloseable {
 
     private String onRenewRequest(String[] tokens) {
         if (tokens.length != 5) {
-            return USAGE;
+            return USAGE_REPLY;
         }
         var authority = leaseAuthority;
         if (authority == null) {

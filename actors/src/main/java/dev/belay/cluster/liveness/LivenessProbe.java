@@ -48,7 +48,7 @@ final class LivenessProbe {
 
     private final NodeDirectory.Node server;
     private final LivenessPort.Ports ports;
-    private final Supplier<Optional<Long>> removedUid;
+    private final Supplier<Optional<Long>> removedMemberUid;
     private final Listener listener;
     private volatile boolean stopped;
 
@@ -58,26 +58,26 @@ final class LivenessProbe {
     private LivenessProbe(
             NodeDirectory.Node server,
             LivenessPort.Ports ports,
-            Supplier<Optional<Long>> removedUid,
+            Supplier<Optional<Long>> removedMemberUid,
             Listener listener) {
         this.server = server;
         this.ports = ports;
-        this.removedUid = removedUid;
+        this.removedMemberUid = removedMemberUid;
         this.listener = listener;
     }
 
     /**
      * Starts probing the server.
      *
-     * @param removedUid supplies the server's member UID if the cluster has removed it
+     * @param removedMemberUid supplies the server's member UID if the cluster has removed it
      * @return a callback that stops the probe
      */
     static Runnable start(
             NodeDirectory.Node server,
             LivenessPort.Ports ports,
-            Supplier<Optional<Long>> removedUid,
+            Supplier<Optional<Long>> removedMemberUid,
             Listener listener) {
-        var probe = new LivenessProbe(server, ports, removedUid, listener);
+        var probe = new LivenessProbe(server, ports, removedMemberUid, listener);
         LivenessPort.startThread("watch-" + server.name(), probe::run);
         return () -> probe.stopped = true;
     }
@@ -101,7 +101,7 @@ final class LivenessProbe {
         var in = LivenessPort.reader(connection);
         while (!stopped) {
             connection.setSoTimeout(REPLY_TIMEOUT_MILLIS);
-            var request = removedUid.get().map(uid -> "removed " + uid).orElse("look");
+            var request = removedMemberUid.get().map(uid -> "removed " + uid).orElse("look");
             connection.getOutputStream().write((PROTOCOL + " " + request + "\n").getBytes(ASCII));
             var line = LivenessPort.readLine(in);
             if (line == null) {
@@ -150,7 +150,7 @@ final class LivenessProbe {
 
     private void onConnectionError(IOException error) {
         // One more attempt distinguishes a broken connection from an unreachable server.
-        if (ConnectErrors.isRefused(error) || connect(ports.node()) == ConnectResult.REFUSED) {
+        if (ConnectErrors.isRefused(error) || tryConnect(ports.node()) == ConnectResult.REFUSED) {
             onConnectionRefused();
         } else {
             listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
@@ -163,15 +163,15 @@ final class LivenessProbe {
      * firewall may be blocking just the liveness port.
      */
     private void onConnectionRefused() {
-        if (connect(server.port()) == ConnectResult.REFUSED) {
-            listener.onResult(ConnectResult.REFUSED, connect(ports.replicas()));
+        if (tryConnect(server.port()) == ConnectResult.REFUSED) {
+            listener.onResult(ConnectResult.REFUSED, tryConnect(ports.watchdogs()));
         } else {
             listener.onResult(ConnectResult.SILENT, ConnectResult.SILENT);
         }
         Await.sleepMillis(RETRY_INTERVAL_MILLIS);
     }
 
-    private ConnectResult connect(int port) {
+    private ConnectResult tryConnect(int port) {
         try (var socket = new Socket()) {
             socket.connect(address(port), CONNECT_TIMEOUT_MILLIS);
             return ConnectResult.ANSWERED;

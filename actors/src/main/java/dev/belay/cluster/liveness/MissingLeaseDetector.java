@@ -24,7 +24,7 @@ final class MissingLeaseDetector {
      * @param leaseMissing whether the server is responding and eligible for a lease, but has none
      * @param now the observer's monotonic time
      */
-    void update(ServerName server, boolean leaseMissing, Duration now) {
+    void setLeaseMissing(ServerName server, boolean leaseMissing, Duration now) {
         if (leaseMissing) {
             missingSince.putIfAbsent(server, now);
         } else {
@@ -32,7 +32,7 @@ final class MissingLeaseDetector {
         }
     }
 
-    boolean isLost(ServerName server, Duration now) {
+    boolean hasTimedOut(ServerName server, Duration now) {
         var since = missingSince.get(server);
         return since != null && now.minus(since).compareTo(timeout) > 0;
     }

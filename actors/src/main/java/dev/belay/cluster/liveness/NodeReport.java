@@ -15,32 +15,32 @@ import java.util.stream.Stream;
  * Node-local status that other nodes fetch through the {@link LivenessPort}. Failover does not
  * depend on it.
  *
- * @param console the external URL of the node's web console; may be empty
+ * @param consoleUrl the external URL of the node's web console; may be empty
  * @param hasUndeliveredAlerts whether alerts are still queued on this node. If this node fails,
  *     another node has to send them
  */
-public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Concern> problems) {
+public record NodeReport(String consoleUrl, boolean hasUndeliveredAlerts, List<Concern> concerns) {
 
     static final String REQUEST = LivenessPort.PROTOCOL + " report";
     static final int MAX_LENGTH = 64 * 1024;
 
-    private static final int FIELDS_PER_PROBLEM = 5;
+    private static final int FIELDS_PER_CONCERN = 5;
 
     public NodeReport {
-        problems = List.copyOf(problems);
+        concerns = List.copyOf(concerns);
     }
 
     String toLine() {
         return Stream.concat(
-                        Stream.of(console, String.valueOf(hasUndeliveredAlerts)),
-                        problems.stream()
-                                .flatMap(problem ->
+                        Stream.of(consoleUrl, String.valueOf(hasUndeliveredAlerts)),
+                        concerns.stream()
+                                .flatMap(concern ->
                                         Stream.of(
-                                                problem.id(),
-                                                problem.kind().name(),
-                                                problem.title(),
-                                                problem.explanation(),
-                                                problem.remedy())))
+                                                concern.id(),
+                                                concern.kind().name(),
+                                                concern.title(),
+                                                concern.explanation(),
+                                                concern.remedy())))
                 .map(field -> URLEncoder.encode(field, UTF_8))
                 .collect(joining(" ", REQUEST + " ", ""));
     }
@@ -56,13 +56,13 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
                             .skip(2)
                             .map(field -> URLDecoder.decode(field, UTF_8))
                             .toList();
-            if (!line.startsWith(REQUEST + " ") || fields.size() % FIELDS_PER_PROBLEM != 2) {
+            if (!line.startsWith(REQUEST + " ") || fields.size() % FIELDS_PER_CONCERN != 2) {
                 return Optional.empty();
             }
-            var problems =
+            var concerns =
                     fields.stream()
                             .skip(2)
-                            .gather(Gatherers.windowFixed(FIELDS_PER_PROBLEM))
+                            .gather(Gatherers.windowFixed(FIELDS_PER_CONCERN))
                             .filter(values -> values.getFirst().contains("/"))
                             .map(values ->
                                     Concern.notice(
@@ -73,7 +73,7 @@ public record NodeReport(String console, boolean hasUndeliveredAlerts, List<Conc
                                             values.get(4)))
                             .toList();
             return Optional.of(
-                    new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), problems));
+                    new NodeReport(fields.get(0), Boolean.parseBoolean(fields.get(1)), concerns));
         } catch (IllegalArgumentException _) {
             return Optional.empty();
         }

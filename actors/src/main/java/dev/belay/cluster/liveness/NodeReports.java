@@ -27,7 +27,7 @@ public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
      * are therefore unknown.
      */
     public Optional<NodeReport> reportOf(ServerName node) {
-        return node.equals(directory.self())
+        return node.equals(nodeDirectory.self())
                 ? Optional.of(localReport.get())
                 : cached(node)
                         .filter(received -> !received.receivedAt().isOlderThan(RETENTION))

@@ -40,7 +40,7 @@ public final class PeerClockMonitor extends PeerPoller<Duration> {
         return LivenessPort.TimeReply.parse(reply)
                 .map(time -> {
                     disarmCountdown.start(
-                            time.disarmRemaining().number(), time.disarmRemaining().duration());
+                            time.disarmRemaining().periodNumber(), time.disarmRemaining().duration());
                     var skew = Duration.ofMillis(time.clockMillis() - midpointMillis);
                     warnOfNewSkew(peer, skew);
                     return skew;

@@ -21,14 +21,14 @@ public abstract class PeerPoller<T> {
         IF_UNREACHABLE_OR_INVALID
     }
 
-    final NodeDirectory directory;
+    final NodeDirectory nodeDirectory;
     final int port;
     private final String request;
     private final EvictionPolicy evictionPolicy;
     private final Map<ServerName, T> cache = new ConcurrentHashMap<>();
 
-    PeerPoller(NodeDirectory directory, int port, String request, EvictionPolicy evictionPolicy) {
-        this.directory = directory;
+    PeerPoller(NodeDirectory nodeDirectory, int port, String request, EvictionPolicy evictionPolicy) {
+        this.nodeDirectory = nodeDirectory;
         this.port = port;
         this.request = request;
         this.evictionPolicy = evictionPolicy;
@@ -41,10 +41,10 @@ public abstract class PeerPoller<T> {
     abstract Optional<T> onReply(ServerName peer, String reply, Duration roundTrip);
 
     /** Returns the polling task, which the caller starts. */
-    public final PeriodicTask task() {
-        var name = request.replace(LivenessPort.PROTOCOL + " ", "poll-");
+    public final PeriodicTask createTask() {
+        var taskName = request.replace(LivenessPort.PROTOCOL + " ", "poll-");
         return new PeriodicTask(
-                name, "query the other nodes", Duration.ZERO, () -> INTERVAL, this::pollAll);
+                taskName, "query the other nodes", Duration.ZERO, () -> INTERVAL, this::pollAll);
     }
 
     final Optional<T> cached(ServerName peer) {
@@ -52,8 +52,8 @@ public abstract class PeerPoller<T> {
     }
 
     final void pollAll() {
-        directory.nodes().stream()
-                .filter(node -> !node.name().equals(directory.self()))
+        nodeDirectory.nodes().stream()
+                .filter(node -> !node.name().equals(nodeDirectory.self()))
                 .forEach(this::poll);
     }
 

@@ -4,7 +4,7 @@ import dev.belay.cluster.NodeDirectory;
 import dev.belay.cluster.version.PeerQemuBuilds;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.io.IOException;
@@ -22,55 +22,55 @@ import java.util.stream.Stream;
 public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.Inventory>
         implements PeerQemuBuilds {
     private static final String BUILDS_REQUEST = LivenessPort.PROTOCOL + " qemus";
-    private static final String VM_BUILD_PREFIX = LivenessPort.PROTOCOL + " qemu ";
+    private static final String REPLICA_BUILD_PREFIX = LivenessPort.PROTOCOL + " qemu ";
     private static final String MACHINE_TYPE_PREFIX = LivenessPort.PROTOCOL + " machine ";
-    private static final String EMPTY_TOKEN = "-";
+    private static final String NO_VALUE = "-";
 
     /** More builds would not fit into one reply line. */
     private static final int MAX_BUILDS_PER_LIST = 4;
 
-    record Inventory(List<String> usable, List<String> running) {}
+    record Inventory(List<String> usableBuilds, List<String> runningBuilds) {}
 
     public PeerQemuBuildsPoller(NodeDirectory directory, int livenessPort) {
         super(directory, livenessPort, BUILDS_REQUEST, EvictionPolicy.NEVER);
     }
 
     @Override
-    public boolean isUsableOnAll(String build) {
-        return currentInventories().allMatch(inventory -> inventory.usable().contains(build));
+    public boolean isUsableOnAllPeers(String build) {
+        return currentInventories().allMatch(inventory -> inventory.usableBuilds().contains(build));
     }
 
     @Override
-    public boolean isRunningOnAny(String build) {
-        return currentInventories().anyMatch(inventory -> inventory.running().contains(build));
+    public boolean isRunningOnAnyPeer(String build) {
+        return currentInventories().anyMatch(inventory -> inventory.runningBuilds().contains(build));
     }
 
     /** Returns the inventories of the servers that are still in the cluster. */
     private Stream<Inventory> currentInventories() {
-        return directory.servers().stream().flatMap(node -> cached(node.name()).stream());
+        return nodeDirectory.servers().stream().flatMap(node -> cached(node.name()).stream());
     }
 
     @Override
-    public Optional<String> buildOf(RunRight replica) {
-        return directory
+    public Optional<String> buildOf(ReplicaId replica) {
+        return nodeDirectory
                 .node(replica.server())
-                .flatMap(node -> queryReplica(node, VM_BUILD_PREFIX, replica));
+                .flatMap(node -> queryReplica(node, REPLICA_BUILD_PREFIX, replica));
     }
 
     @Override
-    public Optional<String> machineType(RunRight replica) {
-        return directory
+    public Optional<String> machineType(ReplicaId replica) {
+        return nodeDirectory
                 .node(replica.server())
                 .flatMap(node -> queryReplica(node, MACHINE_TYPE_PREFIX, replica));
     }
 
     private Optional<String> queryReplica(
-            NodeDirectory.Node node, String prefix, RunRight replica) {
+            NodeDirectory.Node node, String prefix, ReplicaId replica) {
         try {
             var request = prefix + replica.vm() + " " + replica.epoch().value();
             var tokens = LivenessPortClient.query(node, port, request).split(" ");
             return tokens.length == 3 && request.startsWith(tokens[0] + " " + tokens[1] + " ")
-                    ? Optional.of(tokens[2]).filter(value -> !value.equals(EMPTY_TOKEN))
+                    ? Optional.of(tokens[2]).filter(value -> !value.equals(NO_VALUE))
                     : Optional.empty();
         } catch (IOException _) {
             return Optional.empty();
@@ -94,7 +94,7 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
                                 + formatBuilds(localBuilds.usableBuilds())
                                 + " "
                                 + formatBuilds(localBuilds.runningBuilds()));
-        livenessPort.register(VM_BUILD_PREFIX, line -> onReplicaQuery(line, localBuilds));
+        livenessPort.register(REPLICA_BUILD_PREFIX, line -> onReplicaQuery(line, localBuilds));
         livenessPort.register(MACHINE_TYPE_PREFIX, line -> onReplicaQuery(line, localBuilds));
     }
 
@@ -107,8 +107,8 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
             var vm = new VmName(tokens[2]);
             var epoch = new Epoch(Long.parseLong(tokens[3]));
             return line.startsWith(MACHINE_TYPE_PREFIX)
-                    ? MACHINE_TYPE_PREFIX + localBuilds.machineType(vm, epoch).orElse(EMPTY_TOKEN)
-                    : VM_BUILD_PREFIX + localBuilds.buildOf(vm, epoch).orElse(EMPTY_TOKEN);
+                    ? MACHINE_TYPE_PREFIX + localBuilds.machineType(vm, epoch).orElse(NO_VALUE)
+                    : REPLICA_BUILD_PREFIX + localBuilds.buildOf(vm, epoch).orElse(NO_VALUE);
         } catch (IllegalArgumentException _) {
             return LivenessPort.PROTOCOL + " refused not a VM and its epoch";
         }
@@ -116,11 +116,11 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
 
     private static String formatBuilds(Collection<String> builds) {
         return builds.isEmpty()
-                ? EMPTY_TOKEN
+                ? NO_VALUE
                 : String.join(",", builds.stream().limit(MAX_BUILDS_PER_LIST).toList());
     }
 
     private static List<String> parseBuilds(String token) {
-        return token.equals(EMPTY_TOKEN) ? List.of() : List.of(token.split(","));
+        return token.equals(NO_VALUE) ? List.of() : List.of(token.split(","));
     }
 }

@@ -105,7 +105,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private static final Duration REMOVAL_GRACE_PERIOD = Duration.ofSeconds(2);
     private static final String VOTER_ROLE = "voter";
 
-    private final NodeDirectory directory;
+    private final NodeDirectory nodeDirectory;
     private final ServerLiveness.Timeouts timeouts;
     private final Duration massFailureWindow;
     private final ClusterModel model;
@@ -113,7 +113,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private final Map<ServerName, ActorRef<Notification>> listeners = new HashMap<>();
 
     /** The servers whose listeners must be notified as soon as the server responds. */
-    private final Set<ServerName> notifyOnResponse = new HashSet<>();
+    private final Set<ServerName> serversWatchedForResponse = new HashSet<>();
 
     private final Map<ServerName, ServerLiveness> livenessByServer = new HashMap<>();
     private final Map<ServerName, UniqueAddress> lastKnownAddresses = new HashMap<>();
@@ -140,7 +140,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
      *     simultaneous
      */
     public static Behavior<Message> create(
-            NodeDirectory directory,
+            NodeDirectory nodeDirectory,
             ServerLiveness.Timeouts timeouts,
             Duration massFailureWindow,
             LivenessPort.Ports ports,
@@ -150,7 +150,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         new ServerFailureDetector(
                                 context,
                                 timers,
-                                directory,
+                                nodeDirectory,
                                 timeouts,
                                 massFailureWindow,
                                 ports,
@@ -160,18 +160,18 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private ServerFailureDetector(
             ActorContext<Message> context,
             TimerScheduler<Message> timers,
-            NodeDirectory directory,
+            NodeDirectory nodeDirectory,
             ServerLiveness.Timeouts timeouts,
             Duration massFailureWindow,
             LivenessPort.Ports ports,
             ClusterModel model) {
         super(context);
         context.setLoggerName(ServerFailureDetector.class);
-        this.directory = directory;
+        this.nodeDirectory = nodeDirectory;
         this.timeouts = timeouts;
         this.massFailureWindow = massFailureWindow;
         this.model = model;
-        this.missingLeaseDetector = new MissingLeaseDetector(timeouts.absent());
+        this.missingLeaseDetector = new MissingLeaseDetector(timeouts.absenceTimeout());
         this.cluster = Cluster.get(Adapter.toClassic(context.getSystem()));
         var setup = Adapter.toClassic(context.getSystem()).settings().setup();
         this.hasQuorum =
@@ -186,7 +186,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /** Starts probing new servers, and stops probing servers that have left the cluster. */
     private void updateProbes() {
-        var servers = directory.servers();
+        var servers = nodeDirectory.servers();
         var names = servers.stream().map(NodeDirectory.Node::name).collect(toSet());
         for (var probedServer : List.copyOf(probeCancelers.keySet())) {
             if (!names.contains(probedServer)) {
@@ -196,7 +196,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
             }
         }
         for (var server : servers) {
-            if (!server.name().equals(directory.self())) {
+            if (!server.name().equals(nodeDirectory.self())) {
                 probeCancelers.computeIfAbsent(server.name(), _ -> startProbe(server));
             }
         }
@@ -236,17 +236,17 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         switch (message) {
             case Subscribe(var server, var listener) -> {
                 listeners.put(server, listener);
-                notifyOnResponse.add(server);
+                serversWatchedForResponse.add(server);
             }
             case CheckServers() -> checkServers();
-            case ProbeCompleted probe when directory.node(probe.server()).isEmpty() -> {
+            case ProbeCompleted probe when nodeDirectory.node(probe.server()).isEmpty() -> {
                 // The result was in flight when the server left the cluster.
             }
             case ProbeCompleted(var server, var nodeResult, var watchdogResult, var status) -> {
                 updateLiveness(
                         server,
                         liveness(server).withProbeResults(nodeResult, watchdogResult, now()));
-                missingLeaseDetector.update(
+                missingLeaseDetector.setLeaseMissing(
                         server,
                         status.filter(this::lacksLeaseDespiteQuorum).isPresent(),
                         now().monotonic());
@@ -275,7 +275,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         }
         updateProbes();
         trackRemovedMembers();
-        var reachable = new HashSet<ServerName>();
+        var directlyReachable = new HashSet<ServerName>();
         var responding = new HashSet<ServerName>();
         for (var member : cluster.state().getMembers()) {
             if (isUp(member)) {
@@ -286,7 +286,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                 nameOf(member)
                         .ifPresent(name -> {
                             if (!unreachable) {
-                                reachable.add(name);
+                                directlyReachable.add(name);
                             }
                             if (!unreachable || isReachedByMajoritySide(member)) {
                                 responding.add(name);
@@ -294,16 +294,16 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         });
             }
         }
-        model.updateReachability(reachable, responding);
+        model.updateReachability(directlyReachable, responding);
         model.updateBrokenLinks(
-                brokenLinkDetector.update(observersByUnreachable(), responding, now().monotonic()));
-        reachable.forEach(server -> notifyResponded(server, Optional.empty()));
-        for (var server : directory.servers()) {
+                brokenLinkDetector.update(observersByUnreachableNode(), responding, now().monotonic()));
+        directlyReachable.forEach(server -> notifyResponded(server, Optional.empty()));
+        for (var server : nodeDirectory.servers()) {
             var name = server.name();
             updateLiveness(
                     name, liveness(name).withHeartbeatStatus(responding.contains(name), now()));
         }
-        directory.servers().forEach(server -> notifyIfLost(server.name()));
+        nodeDirectory.servers().forEach(server -> notifyIfLost(server.name()));
     }
 
     /**
@@ -321,11 +321,11 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         removedUids.keySet().removeAll(currentMembers.keySet());
         var now = now().monotonic();
         lastKnownAddresses.forEach((name, member) -> {
-            var since =
+            var missingSince =
                     currentMembers.containsKey(name)
                             ? now
                             : absentSince.computeIfAbsent(name, _ -> now);
-            if (now.minus(since).compareTo(REMOVAL_GRACE_PERIOD) > 0) {
+            if (now.minus(missingSince).compareTo(REMOVAL_GRACE_PERIOD) > 0) {
                 removedUids.put(name, member.longUid());
             }
         });
@@ -345,7 +345,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                 .isReachable(cluster.selfUniqueAddress(), member.uniqueAddress());
     }
 
-    private Map<ServerName, Set<ServerName>> observersByUnreachable() {
+    private Map<ServerName, Set<ServerName>> observersByUnreachableNode() {
         var observersByNode = new HashMap<ServerName, Set<ServerName>>();
         CollectionConverters.asJava(
                         cluster.readView().reachability().observersGroupedByUnreachable())
@@ -387,25 +387,25 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     private boolean lacksLeaseDespiteQuorum(LivenessPort.StatusReply status) {
         return status.leaseMillis() == 0
                 && hasQuorum.getAsBoolean()
-                && model.server(status.name()).flatMap(ServerState::live).isPresent();
+                && model.server(status.name()).flatMap(ServerState::asLive).isPresent();
     }
 
     private void notifyResponded(ServerName server, Optional<Incarnation> incarnation) {
         var listener = listeners.get(server);
         if (listener != null
-                && notifyOnResponse.contains(server)
+                && serversWatchedForResponse.contains(server)
                 && detectLoss(server).isEmpty()
-                && notifyOnResponse.remove(server)) {
+                && serversWatchedForResponse.remove(server)) {
             listener.tell(new ServerResponded(server, incarnation));
         }
     }
 
     private void notifyIfLost(ServerName server) {
         var listener = listeners.get(server);
-        if (listener != null && (isSuspect(server) || !isIsolated())) {
+        if (listener != null && (isSuspect(server) || !isSelfIsolated())) {
             detectLoss(server)
                     .ifPresent(notification -> {
-                        notifyOnResponse.add(server);
+                        serversWatchedForResponse.add(server);
                         listener.tell(notification);
                     });
         }
@@ -414,13 +414,13 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     /** Returns the notification to send if the server is considered lost, or empty otherwise. */
     private Optional<ServerLost> detectLoss(ServerName server) {
         var now = now().monotonic();
-        var liveness = isSuspect(server) ? liveness(server).withEverUp() : liveness(server);
+        var liveness = isSuspect(server) ? liveness(server).markedAsSeenUp() : liveness(server);
         var verdict = liveness.evaluate(now, hasVms(server), timeouts);
-        boolean leaseOverdue = missingLeaseDetector.isLost(server, now);
+        boolean leaseOverdue = missingLeaseDetector.hasTimedOut(server, now);
         if (!leaseOverdue && !(verdict instanceof ServerLiveness.Verdict.Lost)) {
             return Optional.empty();
         }
-        var observer = directory.self().value();
+        var observer = nodeDirectory.self().value();
         var evidence = new ArrayList<>(liveness.evidence(server, observer));
         if (leaseOverdue) {
             evidence.add(
@@ -428,7 +428,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                             Instant.now(),
                             observer,
                             "%s is responding but has had no lease for %d s"
-                                    .formatted(server, timeouts.absent().toSeconds())));
+                                    .formatted(server, timeouts.absenceTimeout().toSeconds())));
         }
         var count =
                 VanishedServerCount.of(
@@ -444,7 +444,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         liveness.silenceDuration(now)));
     }
 
-    private boolean isIsolated() {
+    private boolean isSelfIsolated() {
         return IsolationCheck.isIsolated(hasQuorum.getAsBoolean(), livenessByServer.values());
     }
 
@@ -454,7 +454,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     private boolean hasVms(ServerName server) {
         return model.server(server)
-                .flatMap(ServerState::live)
+                .flatMap(ServerState::asLive)
                 .filter(live -> !live.reservations().isEmpty())
                 .isPresent();
     }
@@ -476,6 +476,6 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     private Optional<ServerName> nameOf(UniqueAddress node) {
-        return node.address().getHost().flatMap(directory::nodeAt).map(NodeDirectory.Node::name);
+        return node.address().getHost().flatMap(nodeDirectory::nodeAt).map(NodeDirectory.Node::name);
     }
 }

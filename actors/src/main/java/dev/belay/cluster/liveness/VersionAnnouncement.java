@@ -25,9 +25,9 @@ public final class VersionAnnouncement {
      * @return the nodes that did not confirm
      */
     public static List<ServerName> announce(
-            NodeDirectory directory, int livenessPort, int version) {
-        return directory.nodes().stream()
-                .filter(node -> !node.name().equals(directory.self()))
+            NodeDirectory nodeDirectory, int livenessPort, int version) {
+        return nodeDirectory.nodes().stream()
+                .filter(node -> !node.name().equals(nodeDirectory.self()))
                 .filter(node -> !announceTo(node, livenessPort, version))
                 .map(NodeDirectory.Node::name)
                 .toList();

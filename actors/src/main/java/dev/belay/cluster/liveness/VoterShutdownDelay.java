@@ -17,13 +17,13 @@ import org.slf4j.LoggerFactory;
  * killed half a minute later.
  *
  * @param runsVms tests whether a server runs any VMs, according to this node's state
- * @param peerPort the liveness port of the other nodes
+ * @param peerPortNumber the liveness port of the other nodes
  */
 public record VoterShutdownDelay(
-        NodeDirectory directory,
+        NodeDirectory nodeDirectory,
         Predicate<ServerName> runsVms,
         LivenessPort livenessPort,
-        int peerPort) {
+        int peerPortNumber) {
     private static final Logger LOG = LoggerFactory.getLogger(VoterShutdownDelay.class);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
@@ -35,7 +35,7 @@ public record VoterShutdownDelay(
         /** Another server is shutting down, and its guests are still powering off. */
         GUESTS_POWERING_OFF,
         /** VMs are running on servers that have not begun to shut down. */
-        QUORUM_NEEDED
+        GUESTS_RUNNING
     }
 
     /** Makes the liveness port report that this node is shutting down. */
@@ -50,7 +50,7 @@ public record VoterShutdownDelay(
         while (true) {
             var reason = delayReason();
             var maxDelay =
-                    reason == DelayReason.QUORUM_NEEDED ? PEER_SHUTDOWN_GRACE_PERIOD : timeout;
+                    reason == DelayReason.GUESTS_RUNNING ? PEER_SHUTDOWN_GRACE_PERIOD : timeout;
             if (reason == DelayReason.NONE
                     || startedAt.isOlderThan(maxDelay)
                     || startedAt.isOlderThan(timeout)) {
@@ -58,7 +58,7 @@ public record VoterShutdownDelay(
             }
             if (reason != loggedReason) {
                 LOG.warn(
-                        reason == DelayReason.QUORUM_NEEDED
+                        reason == DelayReason.GUESTS_RUNNING
                                 ? "stopping this node will break quorum and pause all VMs; waiting briefly in case other nodes are also shutting down"
                                 : "delaying shutdown: other nodes need this node's vote until their guests have powered off");
                 loggedReason = reason;
@@ -68,27 +68,27 @@ public record VoterShutdownDelay(
     }
 
     DelayReason delayReason() {
-        if (!directory.selfNode().voter()) {
+        if (!nodeDirectory.selfNode().voter()) {
             return DelayReason.NONE;
         }
-        long voterCount = directory.nodes().stream().filter(Node::voter).count();
+        long voterCount = nodeDirectory.nodes().stream().filter(Node::voter).count();
         int remainingVoters = 0;
         var reason = DelayReason.NONE;
-        for (var node : directory.nodes()) {
-            if (node.name().equals(directory.self())) {
+        for (var node : nodeDirectory.nodes()) {
+            if (node.name().equals(nodeDirectory.self())) {
                 continue;
             }
             try {
                 boolean shuttingDown =
                         LivenessPortClient.query(
-                                        node, peerPort, LivenessPort.SHUTDOWN_STATUS_REQUEST)
+                                        node, peerPortNumber, LivenessPort.SHUTDOWN_STATUS_REQUEST)
                                 .equals(LivenessPort.SHUTTING_DOWN_REPLY);
                 remainingVoters += node.voter() && !shuttingDown ? 1 : 0;
                 if (runsVms.test(node.name()) && reason != DelayReason.GUESTS_POWERING_OFF) {
                     reason =
                             shuttingDown
                                     ? DelayReason.GUESTS_POWERING_OFF
-                                    : DelayReason.QUORUM_NEEDED;
+                                    : DelayReason.GUESTS_RUNNING;
                 }
             } catch (IOException _) {
                 // The node is already off or unreachable, so there is no point in waiting for it.

@@ -40,7 +40,7 @@ public record BuildVersion(String release, int maxClusterVersion) {
         }
     }
 
-    public List<Integer> supportedVersions() {
+    public List<Integer> supportedClusterVersions() {
         return IntStream.rangeClosed(
                         Math.max(ClusterVersion.FIRST, maxClusterVersion - 1), maxClusterVersion)
                 .boxed()

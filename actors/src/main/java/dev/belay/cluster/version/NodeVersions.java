@@ -18,22 +18,22 @@ import org.apache.pekko.cluster.typed.Cluster;
  * Reports which build each node runs, and whether the current {@link ClusterVersion} allows a
  * feature.
  */
-public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSupplier version) {
+public record NodeVersions(ActorSystem<?> system, NodeDirectory nodeDirectory, IntSupplier clusterVersionSupplier) {
     public int clusterVersion() {
-        return version.getAsInt();
+        return clusterVersionSupplier.getAsInt();
     }
 
     /**
      * Returns the reason why features of the given cluster version are not available yet, or empty
      * if they are.
      */
-    public Optional<String> refusalReason(int requiredVersion) {
-        int version = clusterVersion();
-        if (requiredVersion <= version) {
+    public Optional<String> featureUnavailableReason(int requiredVersion) {
+        int currentVersion = clusterVersion();
+        if (requiredVersion <= currentVersion) {
             return Optional.empty();
         }
         var builds = builds();
-        var blockingNodes = VersionUpgradeTimer.blockingNodes(version, nodeNames(), builds);
+        var blockingNodes = VersionUpgradeTimer.blockingNodes(currentVersion, nodeNames(), builds);
         return Optional.of(
                 blockingNodes.isEmpty()
                         ? "All nodes have Belay %s, but the update is not finalized yet. Wait a few minutes, or run belay update --finish"
@@ -63,7 +63,7 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
     }
 
     public List<ServerName> nodeNames() {
-        return directory.nodes().stream().map(NodeDirectory.Node::name).toList();
+        return nodeDirectory.nodes().stream().map(NodeDirectory.Node::name).toList();
     }
 
     /** Returns the builds of the nodes that are up and reachable. */
@@ -74,7 +74,7 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory directory, IntSu
             if (isUp(member) && !clusterState.getUnreachable().contains(member)) {
                 member.address()
                         .getHost()
-                        .flatMap(directory::nodeAt)
+                        .flatMap(nodeDirectory::nodeAt)
                         .ifPresent(node ->
                                 builds.put(
                                         node.name(),

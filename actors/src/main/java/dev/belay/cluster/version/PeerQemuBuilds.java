@@ -1,6 +1,6 @@
 package dev.belay.cluster.version;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.Optional;
 
 /** The {@link QemuBuilds} that the other servers last reported. */
@@ -9,17 +9,17 @@ public interface PeerQemuBuilds {
     PeerQemuBuilds NONE =
             new PeerQemuBuilds() {
                 @Override
-                public boolean isUsableOnAll(String build) {
+                public boolean isUsableOnAllPeers(String build) {
                     return true;
                 }
 
                 @Override
-                public boolean isRunningOnAny(String build) {
+                public boolean isRunningOnAnyPeer(String build) {
                     return false;
                 }
 
                 @Override
-                public Optional<String> buildOf(RunRight replica) {
+                public Optional<String> buildOf(ReplicaId replica) {
                     return Optional.empty();
                 }
             };
@@ -28,26 +28,26 @@ public interface PeerQemuBuilds {
      * Returns whether all peers can start VMs with this build, ignoring peers that have never
      * reported. This method does not block.
      */
-    boolean isUsableOnAll(String build);
+    boolean isUsableOnAllPeers(String build);
 
     /**
      * Returns whether any peer has reported a VM running with this build. This method does not
      * block.
      */
-    boolean isRunningOnAny(String build);
+    boolean isRunningOnAnyPeer(String build);
 
     /**
      * Returns the QEMU build of a replica (a VM's process on one server). This method queries that
      * server and blocks for up to a second. The result is empty if the server does not reply or
      * does not support the query.
      */
-    Optional<String> buildOf(RunRight replica);
+    Optional<String> buildOf(ReplicaId replica);
 
     /**
      * Queries a replica's versioned machine type in the same way as {@link #buildOf}. This requires
      * cluster version 4.
      */
-    default Optional<String> machineType(RunRight replica) {
+    default Optional<String> machineType(ReplicaId replica) {
         return Optional.empty();
     }
 }

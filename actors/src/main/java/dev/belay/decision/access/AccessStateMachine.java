@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 public final class AccessStateMachine {
     public static final Duration INVITATION_LIFETIME = Duration.ofDays(1);
 
-    public static final Duration LOGIN_LIFETIME = Duration.ofDays(30);
+    public static final Duration SESSION_LIFETIME = Duration.ofDays(30);
     public static final Duration MAX_TOKEN_LIFETIME = Duration.ofDays(366);
 
     public static final Pattern NAME_PATTERN = Pattern.compile("[a-z][a-z0-9.-]{0,39}");
@@ -42,7 +42,7 @@ public final class AccessStateMachine {
      */
     private static final int MAX_ACCOUNTS_PER_KIND = 200;
 
-    private static final int MAX_LOGINS_PER_USER = 20;
+    private static final int MAX_SESSIONS_PER_USER = 20;
 
     /** Audit records use these names for callers that have no account. */
     private static final Set<String> RESERVED_NAMES = Set.of("root", "somebody", "token-file");
@@ -52,7 +52,7 @@ public final class AccessStateMachine {
     public static Decision<AccessEvent, Void> decide(
             Accounts accounts, Instant at, AccessInput input) {
         return switch (input) {
-            case AccessInput.AddUser(var name, var permissions, var invitation) ->
+            case AccessInput.AddUser(var name, var permissions, var invitationHash) ->
                     validateNewAccount(accounts, name, permissions, accounts.users().size())
                             .<Decision<AccessEvent, Void>>map(rejection -> rejection)
                             .orElseGet(() ->
@@ -63,39 +63,39 @@ public final class AccessStateMachine {
                                                     permissions,
                                                     new Credential(
                                                             "invitation",
-                                                            invitation,
+                                                            invitationHash,
                                                             at.plus(INVITATION_LIFETIME)))));
             case AccessInput.RemoveUser(var name) ->
                     accounts.user(name).isPresent()
                             ? accepted(new UserRemoved(at, name))
                             : rejected(Reason.NOT_FOUND, "No such user: " + name);
             case AccessInput.ChoosePassword(
-                            var invitation,
-                            var password,
+                            var invitationHash,
+                            var passwordHash,
                             var clientName,
-                            var sessionSecret) ->
-                    accounts.findInvitedUser(invitation, at)
+                            var sessionHash) ->
+                    accounts.findInvitedUser(invitationHash, at)
                             .map(user ->
                                     accepted(
-                                            new PasswordSet(at, user.name(), password),
-                                            loginEvent(at, user.name(), clientName, sessionSecret)))
+                                            new PasswordSet(at, user.name(), passwordHash),
+                                            loginEvent(at, user.name(), clientName, sessionHash)))
                             .orElseGet(() ->
                                     rejected(
                                             Reason.CONFLICT,
                                             "This invitation code has already been used, is more than a day old, or does not belong to this cluster"));
-            case AccessInput.LogIn(var name, var password, var clientName, var sessionSecret) ->
-                    accounts.user(name).flatMap(User::password).filter(password::equals).isPresent()
-                            ? accepted(loginEvent(at, name, clientName, sessionSecret))
+            case AccessInput.LogIn(var name, var passwordHash, var clientName, var sessionHash) ->
+                    accounts.user(name).flatMap(User::passwordHash).filter(passwordHash::equals).isPresent()
+                            ? accepted(loginEvent(at, name, clientName, sessionHash))
                             : rejected(
                                     Reason.CONFLICT,
                                     "The account was changed during login. Try again");
-            case AccessInput.LogOut(var sessionSecret) ->
+            case AccessInput.LogOut(var sessionHash) ->
                     accounts.users().stream()
-                            .filter(user -> containsSession(user.logins(), sessionSecret))
+                            .filter(user -> containsSession(user.sessions(), sessionHash))
                             .findFirst()
-                            .map(user -> accepted(new LoggedOut(at, user.name(), sessionSecret)))
+                            .map(user -> accepted(new LoggedOut(at, user.name(), sessionHash)))
                             .orElseGet(() -> new Ignored<>("no such session"));
-            case AccessInput.ResetPassword(var name, var invitation) ->
+            case AccessInput.ResetPassword(var name, var invitationHash) ->
                     accounts.user(name)
                             .map(user ->
                                     accepted(
@@ -105,11 +105,11 @@ public final class AccessStateMachine {
                                                     user.permissions(),
                                                     new Credential(
                                                             "invitation",
-                                                            invitation,
+                                                            invitationHash,
                                                             at.plus(INVITATION_LIFETIME)))))
                             .orElseGet(() -> rejected(Reason.NOT_FOUND, "No such user: " + name));
             case AccessInput.ChangePassword change -> changePassword(accounts, at, change);
-            case AccessInput.IssueToken token -> issueToken(accounts, at, token);
+            case AccessInput.IssueToken request -> issueToken(accounts, at, request);
             case AccessInput.RemoveToken(var name) ->
                     accounts.token(name).isPresent()
                             ? accepted(new TokenRemoved(at, name))
@@ -122,15 +122,15 @@ public final class AccessStateMachine {
         var user =
                 accounts.user(change.name())
                         .filter(account ->
-                                account.password().equals(Optional.of(change.oldPassword())));
+                                account.passwordHash().equals(Optional.of(change.oldPassword())));
         if (user.isEmpty()) {
             return rejected(Reason.CONFLICT, "The account was changed meanwhile. Try again");
         }
         var logouts =
-                user.get().logins().stream()
+                user.get().sessions().stream()
                         .map(Credential::secret)
-                        .filter(sessionSecret -> !sessionSecret.equals(change.sessionSecret()))
-                        .map(sessionSecret -> new LoggedOut(at, change.name(), sessionSecret));
+                        .filter(sessionHash -> !sessionHash.equals(change.sessionSecret()))
+                        .map(sessionHash -> new LoggedOut(at, change.name(), sessionHash));
         return accepted(
                 Stream.concat(
                                 Stream.of(new PasswordSet(at, change.name(), change.newPassword())),
@@ -138,13 +138,13 @@ public final class AccessStateMachine {
                         .toArray(AccessEvent[]::new));
     }
 
-    private static boolean containsSession(List<Credential> logins, SecretHash sessionSecret) {
-        return logins.stream().anyMatch(login -> login.secret().equals(sessionSecret));
+    private static boolean containsSession(List<Credential> sessions, SecretHash sessionHash) {
+        return sessions.stream().anyMatch(session -> session.secret().equals(sessionHash));
     }
 
     private static Decision<AccessEvent, Void> issueToken(
-            Accounts accounts, Instant at, AccessInput.IssueToken token) {
-        var lifetime = token.lifetime();
+            Accounts accounts, Instant at, AccessInput.IssueToken request) {
+        var lifetime = request.lifetime();
         if (lifetime.compareTo(Duration.ofMinutes(1)) < 0
                 || lifetime.compareTo(MAX_TOKEN_LIFETIME) > 0) {
             return rejected(
@@ -153,21 +153,21 @@ public final class AccessStateMachine {
                             .formatted(MAX_TOKEN_LIFETIME.toDays()));
         }
         return validateNewAccount(
-                        accounts, token.name(), token.permissions(), accounts.tokens().size())
+                        accounts, request.name(), request.permissions(), accounts.tokens().size())
                 .<Decision<AccessEvent, Void>>map(rejection -> rejection)
                 .orElseGet(() ->
                         accepted(
                                 new TokenIssued(
                                         at,
                                         new Credential(
-                                                token.name(), token.secret(), at.plus(lifetime)),
-                                        token.permissions())));
+                                                request.name(), request.secret(), at.plus(lifetime)),
+                                        request.permissions())));
     }
 
     private static LoggedIn loginEvent(
-            Instant at, String name, String clientName, SecretHash sessionSecret) {
+            Instant at, String name, String clientName, SecretHash sessionHash) {
         return new LoggedIn(
-                at, name, new Credential(clientName, sessionSecret, at.plus(LOGIN_LIFETIME)));
+                at, name, new Credential(clientName, sessionHash, at.plus(SESSION_LIFETIME)));
     }
 
     private static Optional<Rejected<AccessEvent, Void>> validateNewAccount(
@@ -185,7 +185,7 @@ public final class AccessStateMachine {
                             "The admin role cannot be limited to specific VMs, because admins can grant access. Use the operator role, or omit the VM list"));
         }
         // A user who never set a password may be added again, which issues a new invitation.
-        boolean hasPassword = accounts.user(name).flatMap(User::password).isPresent();
+        boolean hasPassword = accounts.user(name).flatMap(User::passwordHash).isPresent();
         if (hasPassword || accounts.token(name).isPresent()) {
             return Optional.of(
                     new Rejected<>(
@@ -230,20 +230,20 @@ public final class AccessStateMachine {
                                                             List.of())))
                                     .toList(),
                             accounts.tokens());
-            case PasswordSet(_, var name, var password) ->
-                    updateUser(accounts, name, user -> user.with(password));
-            case LoggedIn(var at, var name, var login) ->
+            case PasswordSet(_, var name, var passwordHash) ->
+                    updateUser(accounts, name, user -> user.withPassword(passwordHash));
+            case LoggedIn(var at, var name, var session) ->
                     updateUser(
-                            accounts, name, user -> user.with(addLogin(user.logins(), at, login)));
-            case LoggedOut(_, var name, var sessionSecret) ->
+                            accounts, name, user -> user.withSessions(addSession(user.sessions(), at, session)));
+            case LoggedOut(_, var name, var sessionHash) ->
                     updateUser(
                             accounts,
                             name,
                             user ->
-                                    user.with(
-                                            user.logins().stream()
-                                                    .filter(login ->
-                                                            !login.secret().equals(sessionSecret))
+                                    user.withSessions(
+                                            user.sessions().stream()
+                                                    .filter(session ->
+                                                            !session.secret().equals(sessionHash))
                                                     .toList()));
             case UserRemoved(_, var name) ->
                     new Accounts(
@@ -279,24 +279,24 @@ public final class AccessStateMachine {
                 accounts.tokens());
     }
 
-    private static List<Credential> addLogin(
-            List<Credential> logins, Instant at, Credential login) {
-        var validLogins = logins.stream().filter(session -> session.isValid(at)).toList();
+    private static List<Credential> addSession(
+            List<Credential> sessions, Instant at, Credential newSession) {
+        var validSessions = sessions.stream().filter(session -> session.isValid(at)).toList();
         // A browser abandons a session every time it closes. Limit each client to half of a user's
         // sessions, so that it cannot evict the sessions of other clients.
-        var sameClientLogins =
-                validLogins.stream()
-                        .filter(session -> session.name().equals(login.name()))
+        var sameClientSessions =
+                validSessions.stream()
+                        .filter(session -> session.name().equals(newSession.name()))
                         .toList();
-        var evictedLogins =
-                sameClientLogins.subList(
-                        0, Math.max(0, sameClientLogins.size() + 1 - MAX_LOGINS_PER_USER / 2));
-        var retainedLogins =
-                validLogins.stream().filter(session -> !evictedLogins.contains(session)).toList();
+        var evictedSessions =
+                sameClientSessions.subList(
+                        0, Math.max(0, sameClientSessions.size() + 1 - MAX_SESSIONS_PER_USER / 2));
+        var retainedSessions =
+                validSessions.stream().filter(session -> !evictedSessions.contains(session)).toList();
         return Stream.concat(
-                        retainedLogins.stream()
-                                .skip(Math.max(0, retainedLogins.size() + 1 - MAX_LOGINS_PER_USER)),
-                        Stream.of(login))
+                        retainedSessions.stream()
+                                .skip(Math.max(0, retainedSessions.size() + 1 - MAX_SESSIONS_PER_USER)),
+                        Stream.of(newSession))
                 .toList();
     }
 }

@@ -29,26 +29,26 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
     /**
      * A person's account.
      *
-     * @param password empty until the user has set a password
+     * @param passwordHash empty until the user has set a password
      * @param invitation a single-use code for setting the password
-     * @param logins one session per machine or browser, oldest first
+     * @param sessions one session per machine or browser, oldest first
      */
     public record User(
             String name,
             @WireName("may") Permissions permissions,
-            Optional<SecretHash> password,
+            @WireName("password") Optional<SecretHash> passwordHash,
             Optional<Credential> invitation,
-            List<Credential> logins) {
+            @WireName("logins") List<Credential> sessions) {
         public User {
-            logins = List.copyOf(logins);
+            sessions = List.copyOf(sessions);
         }
 
-        User with(SecretHash newPassword) {
-            return new User(name, permissions, Optional.of(newPassword), Optional.empty(), logins);
+        User withPassword(SecretHash newHash) {
+            return new User(name, permissions, Optional.of(newHash), Optional.empty(), sessions);
         }
 
-        User with(List<Credential> newLogins) {
-            return new User(name, permissions, password, invitation, newLogins);
+        User withSessions(List<Credential> newSessions) {
+            return new User(name, permissions, passwordHash, invitation, newSessions);
         }
     }
 
@@ -79,12 +79,12 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
         return tokens.stream().filter(token -> token.credential().name().equals(name)).findFirst();
     }
 
-    public Optional<User> findInvitedUser(SecretHash secret, Instant now) {
+    public Optional<User> findInvitedUser(SecretHash codeHash, Instant now) {
         return users.stream()
                 .filter(user ->
                         user.invitation()
                                 .filter(credential ->
-                                        credential.secret().equals(secret)
+                                        credential.secret().equals(codeHash)
                                                 && credential.isValid(now))
                                 .isPresent())
                 .findFirst();
@@ -94,10 +94,10 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
      * Returns the owner of a token or session secret, or empty if the secret is unknown or has
      * expired.
      */
-    public Optional<Identity> authenticate(SecretHash secret, Instant now) {
+    public Optional<Identity> authenticate(SecretHash secretHash, Instant now) {
         return Stream.concat(
                         tokens.stream()
-                                .filter(token -> token.credential().secret().equals(secret))
+                                .filter(token -> token.credential().secret().equals(secretHash))
                                 .map(token ->
                                         toIdentity(
                                                 token.credential(),
@@ -106,14 +106,14 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
                                                 "token")),
                         users.stream()
                                 .flatMap(user ->
-                                        user.logins().stream()
-                                                .filter(login -> login.secret().equals(secret))
-                                                .map(login ->
+                                        user.sessions().stream()
+                                                .filter(session -> session.secret().equals(secretHash))
+                                                .map(session ->
                                                         toIdentity(
-                                                                login,
+                                                                session,
                                                                 user.name(),
                                                                 user.permissions(),
-                                                                "login " + login.name()))))
+                                                                "login " + session.name()))))
                 .filter(identity -> identity.expiresAt().isAfter(now))
                 .findFirst();
     }

@@ -23,7 +23,7 @@ public record Alert(
         CLOSED
     }
 
-    public boolean hasEnded() {
+    public boolean isResolution() {
         return transition == Transition.RESOLVED || transition == Transition.CLOSED;
     }
 

@@ -39,7 +39,7 @@ public record AlertResolution(
 
     /** Returns how the problem ended, or empty if it persists or its state is unknown. */
     public Optional<Transition> outcome(Concern concern) {
-        if (!cluster.isCurrent() || !cluster.view().votes().hasQuorum()) {
+        if (!cluster.isCurrent() || !cluster.view().quorum().hasQuorum()) {
             return STILL_OPEN;
         }
         var subject = concern.id().split("/", -1)[1];
@@ -56,7 +56,7 @@ public record AlertResolution(
                             ? RESOLVED
                             : STILL_OPEN;
             case ACCESS ->
-                    concern.id().startsWith(ValidityPeriod.CERTIFICATE_ID_PREFIX)
+                    concern.id().startsWith(ValidityPeriod.CERTIFICATE_CONCERN_PREFIX)
                             ? selfReportedOutcome(subject)
                             : RESOLVED;
             case SERVER, WITNESS, COMPONENT, CLOCK, FENCE_AGENT -> nodeOutcome(subject);

@@ -15,19 +15,19 @@ public final class AlertSenderElection {
      *
      * @param isViewCurrent whether this node's view of the cluster is up to date, which requires a
      *     quorum
-     * @param reachable the other nodes that this node can reach
+     * @param reachableNodes the other nodes that this node can reach
      * @param anyUndelivered whether any node reports alerts that it has not delivered yet
      */
     public static AlertTracker.SenderRole senderRole(
             ServerName self,
             boolean isViewCurrent,
             boolean isLeader,
-            Collection<ServerName> reachable,
+            Collection<ServerName> reachableNodes,
             boolean anyUndelivered) {
         boolean isSender =
                 isViewCurrent
                         ? isLeader
-                        : reachable.stream()
+                        : reachableNodes.stream()
                                 .allMatch(node -> node.value().compareTo(self.value()) >= 0);
         if (isSender) {
             return AlertTracker.SenderRole.SENDER;

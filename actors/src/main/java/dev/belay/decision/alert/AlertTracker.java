@@ -122,11 +122,11 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     /**
      * Compares the current problems with the tracked ones and determines which alerts are due.
      *
-     * @param resolution returns how a problem ended, see {@link AlertResolution#outcome}
+     * @param outcomeOf returns how a problem ended, see {@link AlertResolution#outcome}
      */
     public Result update(
             List<Concern> concerns,
-            Function<Concern, Optional<Transition>> resolution,
+            Function<Concern, Optional<Transition>> outcomeOf,
             Instant now,
             SenderRole role) {
         var next = new HashMap<String, TrackedProblem>();
@@ -136,7 +136,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
                     Optional.ofNullable(problemsById.get(concern.id()))
                             .flatMap(TrackedProblem::reported);
             boolean isSuperseded =
-                    reported.filter(previous -> isSuperseded(previous, resolution)).isPresent();
+                    reported.filter(previous -> isSuperseded(previous, outcomeOf)).isPresent();
             if ((warrantsAlert(concern) || reported.isPresent()) && !isSuperseded) {
                 next.put(concern.id(), onProblemPresent(concern, now, role, alerts));
             }
@@ -144,7 +144,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         problemsById.forEach((id, tracked) -> {
             if (!next.containsKey(id)) {
                 var outcome =
-                        tracked.reported().map(resolution).orElse(Optional.of(Transition.CLOSED));
+                        tracked.reported().map(outcomeOf).orElse(Optional.of(Transition.CLOSED));
                 onProblemAbsent(tracked, outcome, now, role, alerts)
                         .ifPresent(updated -> next.put(id, updated));
             }
@@ -157,8 +157,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
      * VM that was down may now run unprotected.
      */
     public static boolean isSuperseded(
-            Concern previous, Function<Concern, Optional<Transition>> resolution) {
-        return previous.kind() == Concern.Kind.VM && resolution.apply(previous).isPresent();
+            Concern previous, Function<Concern, Optional<Transition>> outcomeOf) {
+        return previous.kind() == Concern.Kind.VM && outcomeOf.apply(previous).isPresent();
     }
 
     private static boolean warrantsAlert(Concern concern) {
@@ -180,13 +180,13 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         if (tracked.reported().filter(previous -> !isWorse(concern, previous)).isPresent()) {
             return trackImprovement(tracked, concern, now);
         }
-        var since = tracked.unreportedSince().filter(now::isAfter).orElse(now);
-        if (!countsAsSent(
-                since.plus(concern.needsAttention() ? SETTLE_DELAY : SELF_HEALING_DELAY),
+        var unreportedSince = tracked.unreportedSince().filter(now::isAfter).orElse(now);
+        if (!isDueOrPresumedSent(
+                unreportedSince.plus(concern.needsAttention() ? SETTLE_DELAY : SELF_HEALING_DELAY),
                 now,
                 role)) {
             return new TrackedProblem(
-                    tracked.startedAt(), tracked.reported(), Optional.of(since), Optional.empty());
+                    tracked.startedAt(), tracked.reported(), Optional.of(unreportedSince), Optional.empty());
         }
         if (role == SenderRole.SENDER) {
             alerts.add(
@@ -205,25 +205,25 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         if (!isWorse(previous, concern)) {
             return TrackedProblem.of(tracked.startedAt(), previous);
         }
-        var since = tracked.improvedAt().orElse(now);
+        var improvedAt = tracked.improvedAt().orElse(now);
 
-        return now.isBefore(since.plus(SELF_HEALING_DELAY))
+        return now.isBefore(improvedAt.plus(SELF_HEALING_DELAY))
                 ? new TrackedProblem(
                         tracked.startedAt(),
                         tracked.reported(),
                         Optional.empty(),
                         Optional.empty(),
-                        Optional.of(since))
+                        Optional.of(improvedAt))
                 : TrackedProblem.of(tracked.startedAt(), concern);
     }
 
-    private static boolean isWorse(Concern current, Concern reported) {
-        return current.urgency().compareTo(reported.urgency()) < 0
-                || !Set.copyOf(reported.downVms()).containsAll(current.downVms())
-                || !affectedVms(reported).containsAll(current.unprotectedVms())
-                || (current.kind() != Concern.Kind.VM
-                        && current.needsAttention()
-                        && !current.title().equals(reported.title()));
+    private static boolean isWorse(Concern concern, Concern baseline) {
+        return concern.urgency().compareTo(baseline.urgency()) < 0
+                || !Set.copyOf(baseline.downVms()).containsAll(concern.downVms())
+                || !affectedVms(baseline).containsAll(concern.unprotectedVms())
+                || (concern.kind() != Concern.Kind.VM
+                        && concern.needsAttention()
+                        && !concern.title().equals(baseline.title()));
     }
 
     private static Set<VmName> affectedVms(Concern concern) {
@@ -241,7 +241,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         // Discard an ended problem even if the sender is failing to deliver alerts. The alert could
         // be stale by the time this node takes over.
         if (endedAt.isEmpty()
-                || !countsAsSent(
+                || !isDueOrPresumedSent(
                         endedAt.get().plus(SETTLE_DELAY),
                         now,
                         role == SenderRole.SENDER ? role : SenderRole.FOLLOWER)) {
@@ -265,7 +265,7 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     /**
      * Returns whether this node sends the alert now, or can assume that another node has sent it.
      */
-    private static boolean countsAsSent(Instant dueAt, Instant now, SenderRole role) {
+    private static boolean isDueOrPresumedSent(Instant dueAt, Instant now, SenderRole role) {
         return switch (role) {
             case SENDER -> !now.isBefore(dueAt);
             case FOLLOWER -> now.isAfter(dueAt.plus(HANDOVER_DELAY));

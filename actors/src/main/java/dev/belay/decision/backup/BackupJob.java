@@ -2,7 +2,7 @@ package dev.belay.decision.backup;
 
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.BackupContext;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -12,13 +12,13 @@ import java.util.Optional;
 /**
  * The input for creating a backup and applying retention on a server.
  *
- * @param history empty during an upgrade from Belay 0.2.0, because old nodes do not send it. No
+ * @param context empty during an upgrade from Belay 0.2.0, because old nodes do not send it. No
  *     backups are removed in that case.
  */
 public record BackupJob(
         @WireName("order") BackupParameters parameters,
         Disks disks,
-        Optional<BackupContext> history) {
+        @WireName("history") Optional<BackupContext> context) {
     /** The copy of the VM's disks to read. */
     public sealed interface Disks {
         VmName vm();
@@ -27,7 +27,7 @@ public record BackupJob(
     }
 
     /** Disks that are open in a VM's running process (its replica). */
-    public record InUse(RunRight replica) implements Disks {
+    public record DisksInUse(ReplicaId replica) implements Disks {
         @Override
         public VmName vm() {
             return replica.vm();

@@ -14,7 +14,7 @@ import java.util.function.Predicate;
  * @param fileSystem the type and source of the file system currently mounted at {@code mountPoint}
  */
 public record BackupMountCheck(
-        String target, String mountPoint, String fileSystem, Predicate<String> directoryExists) {
+        String targetDirectory, String mountPoint, String fileSystem, Predicate<String> directoryExists) {
     private static final String ACCEPT_MOUNT_HINT =
             "Mount the backup storage. If the change is intended, run one backup with --accept-mount";
 
@@ -22,13 +22,13 @@ public record BackupMountCheck(
      * Compares the mount with that of earlier backups. Device names and addresses may change, so
      * the check also passes if the latest backup is still present.
      */
-    public Optional<String> checkMountUnchanged(ServerName self, List<StoredBackup> previous) {
-        if (previous.isEmpty() || directoryExists.test(previous.getLast().directory())) {
+    public Optional<String> checkMountUnchanged(ServerName self, List<StoredBackup> latestBackupPerServer) {
+        if (latestBackupPerServer.isEmpty() || directoryExists.test(latestBackupPerServer.getLast().directory())) {
             return Optional.empty();
         }
-        var latest = previous.getLast();
+        var latest = latestBackupPerServer.getLast();
         var localBackup =
-                previous.stream()
+                latestBackupPerServer.stream()
                         .filter(backup ->
                                 backup.server().equals(self)
                                         && backup.mountPoint().equals(latest.mountPoint()))
@@ -46,7 +46,7 @@ public record BackupMountCheck(
                 : Optional.of(
                         "the mount for %s has changed: the last backup went to %s at %s, but the directory is now on %s at %s. %s"
                                 .formatted(
-                                        target,
+                                        targetDirectory,
                                         baseline.fileSystem(),
                                         baseline.mountPoint(),
                                         fileSystem,
@@ -58,17 +58,17 @@ public record BackupMountCheck(
      * Checks that a schedule's earlier backups are still present. This is the fallback for backups
      * from Belay 0.2.0, which did not record mounts.
      */
-    public Optional<String> checkEarlierBackupsExist(BackupContext history) {
+    public Optional<String> checkEarlierBackupsExist(BackupContext context) {
         boolean areBackupsMissing =
-                history.previous().isEmpty()
-                        && !history.recorded().isEmpty()
+                context.latestBackupPerServer().isEmpty()
+                        && !context.recordedBackupNames().isEmpty()
                         && mountPoint.equals("/")
-                        && history.recorded().stream()
-                                .noneMatch(name -> directoryExists.test(target + "/" + name));
+                        && context.recordedBackupNames().stream()
+                                .noneMatch(name -> directoryExists.test(targetDirectory + "/" + name));
         return areBackupsMissing
                 ? Optional.of(
                         "%s has none of this schedule's earlier backups, and nothing is mounted there. %s"
-                                .formatted(target, ACCEPT_MOUNT_HINT))
+                                .formatted(targetDirectory, ACCEPT_MOUNT_HINT))
                 : Optional.empty();
     }
 }

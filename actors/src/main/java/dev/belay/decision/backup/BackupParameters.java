@@ -13,7 +13,7 @@ import java.util.Set;
  *     complete. Its parent directory is managed by the user. A relative path is resolved against
  *     the server's disk directory.
  * @param specification the VM spec to use when this backup is restored
- * @param keep how many backups of the same series (such as daily or manual) to retain afterward, or
+ * @param keepCount how many backups of the same series (such as daily or manual) to retain afterward, or
  *     0 to retain all
  * @param protectedDirectories directories that retention must keep, because existing VMs use their
  *     images
@@ -21,7 +21,7 @@ import java.util.Set;
 public record BackupParameters(
         @WireName("folder") String directory,
         String specification,
-        int keep,
+        @WireName("keep") int keepCount,
         @WireName("needed") Set<String> protectedDirectories) {
     /** Where snapshots go if the VM has no backup schedule. */
     public static final String DEFAULT_SNAPSHOT_DIRECTORY = "snapshots";

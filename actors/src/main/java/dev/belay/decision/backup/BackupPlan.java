@@ -104,7 +104,7 @@ public record BackupPlan(
     }
 
     /** Returns whether both plans stem from the same scheduling request, ignoring their results. */
-    public boolean isSameSchedule(BackupPlan other) {
+    public boolean isSamePlanAs(BackupPlan other) {
         return vm.equals(other.vm) && createdAt.equals(other.createdAt);
     }
 

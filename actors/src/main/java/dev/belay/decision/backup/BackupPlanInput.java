@@ -27,7 +27,7 @@ public sealed interface BackupPlanInput {
             @WireName("tried") BackupAttempt attempt)
             implements BackupPlanInput {
         /** Returns whether the plan still exists and has not recorded this attempt yet. */
-        public boolean isNewTo(BackupPlans plans) {
+        public boolean isNotYetRecordedIn(BackupPlans plans) {
             return plans.find(vm)
                     .filter(plan ->
                             plan.createdAt().equals(planCreatedAt)

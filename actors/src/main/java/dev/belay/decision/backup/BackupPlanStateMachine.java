@@ -49,8 +49,8 @@ public final class BackupPlanStateMachine {
                     accepted(new BackupPlanEvent.SnapshotFailed(at, vm, snapshot));
             case BackupPlanInput.RecordSnapshot(var vm, var snapshot) ->
                     accepted(new BackupPlanEvent.SnapshotSaved(at, vm, snapshot));
-            case BackupPlanInput.RemoveBackup(var vm, var id, var name, var directory) ->
-                    accepted(new BackupPlanEvent.BackupRemoved(at, vm, id, name, directory));
+            case BackupPlanInput.RemoveBackup(var vm, var vmId, var name, var directory) ->
+                    accepted(new BackupPlanEvent.BackupRemoved(at, vm, vmId, name, directory));
             case BackupPlanInput.RestartSchedule(var vm, var planCreatedAt) ->
                     state.find(vm)
                                     .filter(plan -> plan.createdAt().equals(planCreatedAt))
@@ -60,7 +60,7 @@ public final class BackupPlanStateMachine {
                                             at, vm, state.find(vm).map(BackupPlan::schedule)))
                             : new Ignored<>("the schedule has changed");
             case RecordAttempt report ->
-                    report.isNewTo(state)
+                    report.isNotYetRecordedIn(state)
                             ? accepted(new BackupTried(at, report.vm(), report.attempt()))
                             : new Ignored<>("already recorded, or the schedule was removed");
         };
@@ -70,13 +70,13 @@ public final class BackupPlanStateMachine {
     public static BackupPlans apply(BackupPlans state, BackupPlanEvent event) {
         return switch (event) {
             case BackupsPlanned(var at, var vm, var schedule) ->
-                    state.with(vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
+                    state.withPlan(vm, schedule.map(newSchedule -> BackupPlan.of(vm, newSchedule, at)));
             case BackupPlanEvent.BackupStored _,
                     BackupPlanEvent.SnapshotEvent _,
                     BackupPlanEvent.BackupRemoved _ ->
                     state;
             case BackupTried(_, var vm, var attempt) ->
-                    state.with(vm, state.find(vm).map(plan -> plan.withAttempt(attempt)));
+                    state.withPlan(vm, state.find(vm).map(plan -> plan.withAttempt(attempt)));
         };
     }
 }

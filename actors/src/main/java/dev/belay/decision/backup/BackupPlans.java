@@ -38,7 +38,7 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
     }
 
     /** Returns a copy with the VM's plan replaced, or removed if {@code plan} is empty. */
-    BackupPlans with(VmName vm, Optional<BackupPlan> plan) {
+    BackupPlans withPlan(VmName vm, Optional<BackupPlan> plan) {
         return new BackupPlans(
                 Stream.concat(plans.stream().filter(other -> !other.vm().equals(vm)), plan.stream())
                         .sorted(Comparator.comparing(entry -> entry.vm().value()))

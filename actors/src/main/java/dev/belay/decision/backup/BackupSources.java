@@ -17,7 +17,7 @@ public final class BackupSources {
     public static List<String> candidateDirectories(VmSpec spec) {
         return mirroredDisks(spec)
                 .filter(disk ->
-                        isNamedAfterDisk(disk)
+                        isImageNamedAfterDisk(disk)
                                 || imagePath(disk).matches(".*-\\d{8}-\\d{6}(-\\d+)?/[^/]+"))
                 .map(disk -> imagePath(disk).substring(0, imagePath(disk).lastIndexOf('/')))
                 .distinct()
@@ -31,7 +31,7 @@ public final class BackupSources {
     public static Optional<String> restoredFrom(VmSpec spec) {
         var directories = candidateDirectories(spec);
         return directories.size() == 1
-                        && mirroredDisks(spec).allMatch(BackupSources::isNamedAfterDisk)
+                        && mirroredDisks(spec).allMatch(BackupSources::isImageNamedAfterDisk)
                 ? Optional.of(directories.getFirst())
                 : Optional.empty();
     }
@@ -45,7 +45,7 @@ public final class BackupSources {
         return spec.mirroredDiskIndexes().stream().map(spec.disks()::get);
     }
 
-    private static boolean isNamedAfterDisk(DiskSpec disk) {
+    private static boolean isImageNamedAfterDisk(DiskSpec disk) {
         return imagePath(disk).endsWith("/" + disk.name() + ".qcow2");
     }
 

@@ -1,7 +1,7 @@
 package dev.belay.decision.backup;
 
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -16,13 +16,13 @@ public final class CompleteDiskCopies {
      * Returns the copies. If the VM has a copy on a second server (a mirror or lockstep secondary),
      * that copy comes first.
      */
-    public static List<BackupJob.Disks> of(VmState.Present vm) {
-        return switch (vm) {
+    public static List<BackupJob.Disks> of(VmState.Present state) {
+        return switch (state) {
             case VmState.Running s ->
                     disksInUseBy(
                             Stream.concat(
                                     s.vm().mirror().stream(),
-                                    Stream.of(s.runRight())
+                                    Stream.of(s.replicaId())
                                             .filter(_ -> s.vm().diskLender().isEmpty())));
             case VmState.Lockstep s -> disksInUseBy(Stream.of(s.secondary(), s.primary()));
             case VmState.Syncing s -> disksInUseBy(s.vm().mirror().stream());
@@ -46,13 +46,13 @@ public final class CompleteDiskCopies {
         };
     }
 
-    private static List<BackupJob.Disks> disksInUseBy(Stream<RunRight> replicas) {
-        return replicas.<BackupJob.Disks>map(BackupJob.InUse::new).toList();
+    private static List<BackupJob.Disks> disksInUseBy(Stream<ReplicaId> replicas) {
+        return replicas.<BackupJob.Disks>map(BackupJob.DisksInUse::new).toList();
     }
 
-    public static String unavailableReason(VmState.Present vm) {
-        var name = vm.name();
-        return switch (vm) {
+    public static String unavailableReason(VmState.Present state) {
+        var name = state.name();
+        return switch (state) {
             case VmState.Syncing _ ->
                     "VM '%s' is syncing to another server; wait for the sync to finish"
                             .formatted(name);

@@ -16,7 +16,7 @@ public final class Retention {
     private Retention() {}
 
     /**
-     * Returns the backups to remove so that {@code keep} are left, including the new backup.
+     * Returns the backups to remove so that {@code keepCount} are left, including the new backup.
      * Duplicates are removed first, because scheduled backups of a stopped VM would otherwise
      * replace its history with identical copies.
      *
@@ -24,12 +24,12 @@ public final class Retention {
      * @param isDuplicate whether a backup has the same content as the new backup
      */
     public static <B> List<B> selectForRemoval(
-            List<B> olderBackups, int keep, Predicate<B> isDuplicate, ToLongFunction<B> sequence) {
+            List<B> olderBackups, int keepCount, Predicate<B> isDuplicate, ToLongFunction<B> sequenceNumber) {
         return olderBackups.stream()
                 .sorted(
                         Comparator.comparing((B backup) -> !isDuplicate.test(backup))
-                                .thenComparingLong(sequence))
-                .limit(Math.clamp(olderBackups.size() + 1L - keep, 0, MAX_REMOVED))
+                                .thenComparingLong(sequenceNumber))
+                .limit(Math.clamp(olderBackups.size() + 1L - keepCount, 0, MAX_REMOVED))
                 .toList();
     }
 }

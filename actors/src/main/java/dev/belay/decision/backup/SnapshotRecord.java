@@ -27,7 +27,7 @@ public record SnapshotRecord(
     public static final int MIN_CLUSTER_VERSION = 4;
 
     private static final int MAX_ERROR_LENGTH = 400;
-    private static final int MAX_FAILURES = 20;
+    private static final int MAX_FAILED_RECORDS = 20;
 
     public boolean pending() {
         return directory.isEmpty() && error.isEmpty();
@@ -51,7 +51,7 @@ public record SnapshotRecord(
      * Merges this record into a VM's records. If two attempts use the same name, the first in the
      * journal wins. A late failure does not replace a success.
      */
-    public List<SnapshotRecord> appliedTo(List<SnapshotRecord> records) {
+    public List<SnapshotRecord> mergeInto(List<SnapshotRecord> records) {
         boolean isNameTaken =
                 records.stream()
                         .anyMatch(existing -> existing.name.equals(name) && !existing.failed());
@@ -65,7 +65,7 @@ public record SnapshotRecord(
                 existing -> existing.id.equals(id) || existing.isReplacedBy(name, directory));
         updated.add(this);
         var failures = updated.stream().filter(SnapshotRecord::failed).toList();
-        if (failures.size() > MAX_FAILURES) {
+        if (failures.size() > MAX_FAILED_RECORDS) {
             updated.remove(failures.getFirst());
         }
         return List.copyOf(updated);

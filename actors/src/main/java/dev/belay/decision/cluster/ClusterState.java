@@ -9,7 +9,7 @@ import java.util.Optional;
  * that permit servers to run VMs.
  */
 public sealed interface ClusterState {
-    ClusterState INITIAL = new Armed(0, Optional.empty());
+    ClusterState INITIAL = new FailoverEnabled(0, Optional.empty());
 
     /**
      * Returns how many times the cluster has been disarmed. The count is also the number of the
@@ -22,10 +22,10 @@ public sealed interface ClusterState {
 
     Optional<DisarmPeriod> disarmPeriod();
 
-    ClusterState with(LeaseTerms leaseTerms);
+    ClusterState withLeaseTerms(LeaseTerms leaseTerms);
 
     /** Automatic failover is enabled. */
-    record Armed(
+    record FailoverEnabled(
             @WireName("number") long disarmCount,
             @WireName("terms") Optional<LeaseTerms> leaseTerms)
             implements ClusterState {
@@ -35,13 +35,13 @@ public sealed interface ClusterState {
         }
 
         @Override
-        public Armed with(LeaseTerms newTerms) {
-            return new Armed(disarmCount, Optional.of(newTerms));
+        public FailoverEnabled withLeaseTerms(LeaseTerms newTerms) {
+            return new FailoverEnabled(disarmCount, Optional.of(newTerms));
         }
     }
 
     /** Automatic failover and fencing are temporarily disabled. */
-    record Disarmed(
+    record FailoverDisabled(
             @WireName("number") long disarmCount,
             @WireName("why") DisarmPeriod period,
             @WireName("terms") Optional<LeaseTerms> leaseTerms)
@@ -52,8 +52,8 @@ public sealed interface ClusterState {
         }
 
         @Override
-        public Disarmed with(LeaseTerms newTerms) {
-            return new Disarmed(disarmCount, period, Optional.of(newTerms));
+        public FailoverDisabled withLeaseTerms(LeaseTerms newTerms) {
+            return new FailoverDisabled(disarmCount, period, Optional.of(newTerms));
         }
     }
 }

@@ -5,11 +5,11 @@ import static dev.belay.decision.Decision.unsupported;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
-import dev.belay.decision.cluster.ClusterEvent.ClusterArmed;
-import dev.belay.decision.cluster.ClusterEvent.ClusterDisarmed;
+import dev.belay.decision.cluster.ClusterEvent.FailoverArmed;
+import dev.belay.decision.cluster.ClusterEvent.FailoverDisarmed;
 import dev.belay.decision.cluster.ClusterEvent.LeaseTermsSet;
-import dev.belay.decision.cluster.ClusterState.Armed;
-import dev.belay.decision.cluster.ClusterState.Disarmed;
+import dev.belay.decision.cluster.ClusterState.FailoverEnabled;
+import dev.belay.decision.cluster.ClusterState.FailoverDisabled;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 import java.time.Instant;
@@ -49,7 +49,7 @@ public final class ClusterStateMachine {
                 var period = new DisarmPeriod(at, duration, requestedBy, reason);
                 long periodNumber = state.disarmCount() + 1;
                 yield new Accepted<>(
-                        List.of(new ClusterDisarmed(at, periodNumber, period)),
+                        List.of(new FailoverDisarmed(at, periodNumber, period)),
                         List.of(new ClusterAction.ScheduleRearm(periodNumber, period)));
             }
             case ClusterInput.ProposeLeaseTerms(var terms, var replaceExisting) ->
@@ -68,23 +68,23 @@ public final class ClusterStateMachine {
     private static Decision<ClusterEvent, ClusterAction> arm(
             ClusterState state, Instant at, String reason) {
         return switch (state) {
-            case Armed _ -> new Ignored<>("already armed");
-            case Disarmed _ -> new Accepted<>(List.of(new ClusterArmed(at, reason)), List.of());
+            case FailoverEnabled _ -> new Ignored<>("already armed");
+            case FailoverDisabled _ -> new Accepted<>(List.of(new FailoverArmed(at, reason)), List.of());
         };
     }
 
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
     public static ClusterState apply(ClusterState state, ClusterEvent event) {
         return switch (event) {
-            case ClusterDisarmed(_, var periodNumber, var period) ->
-                    new Disarmed(periodNumber, period, state.leaseTerms());
-            case ClusterArmed _ -> new Armed(state.disarmCount(), state.leaseTerms());
-            case LeaseTermsSet(_, var terms) -> state.with(terms);
+            case FailoverDisarmed(_, var periodNumber, var period) ->
+                    new FailoverDisabled(periodNumber, period, state.leaseTerms());
+            case FailoverArmed _ -> new FailoverEnabled(state.disarmCount(), state.leaseTerms());
+            case LeaseTermsSet(_, var terms) -> state.withLeaseTerms(terms);
         };
     }
 
     /** Returns the reason to refuse a node whose lease settings differ, or empty if they match. */
-    public static Optional<String> checkLeaseTerms(LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
+    public static Optional<String> leaseTermsMismatch(LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
         return clusterTerms.equals(nodeTerms)
                 ? Optional.empty()
                 : Optional.of(
@@ -96,8 +96,8 @@ public final class ClusterStateMachine {
     /** Returns the actions to repeat after a restart, derived from the state alone. */
     public static List<ClusterAction> pendingActions(ClusterState state) {
         return switch (state) {
-            case Armed _ -> List.of();
-            case Disarmed(var periodNumber, var period, _) ->
+            case FailoverEnabled _ -> List.of();
+            case FailoverDisabled(var periodNumber, var period, _) ->
                     List.of(new ClusterAction.ScheduleRearm(periodNumber, period));
         };
     }

@@ -24,25 +24,25 @@ import java.util.Optional;
  * <p>The shortages, estimates and votes are filled in only for reports to users.
  *
  * @param disarmPeriod present while automatic failover is disabled
- * @param claims the memory that is needed by VMs that are waiting, or about to wait, for a server
+ * @param memoryClaims the memory that is needed by VMs that are waiting, or about to wait, for a server
  * @param shortages the VMs that would not fit elsewhere if all VMs of their server had to fail over
- * @param votes which voting nodes respond, and whether they form a quorum
+ * @param quorum which voting nodes respond, and whether they form a quorum
  * @param relatedVms the VMs that should be running and that affect the placement or start of other
  *     VMs
  */
 public record ClusterView(
         List<ServerView> servers,
         Optional<DisarmPeriod> disarmPeriod,
-        List<MemoryClaim> claims,
+        List<MemoryClaim> memoryClaims,
         Map<VmName, Shortage> shortages,
         ProgressEstimates estimates,
-        QuorumStatus votes,
+        QuorumStatus quorum,
         Map<VmName, RelatedVm> relatedVms) {
     public static final ClusterView EMPTY = new ClusterView(List.of());
 
     public ClusterView {
         servers = List.copyOf(servers);
-        claims = List.copyOf(claims);
+        memoryClaims = List.copyOf(memoryClaims);
         shortages = Map.copyOf(shortages);
         relatedVms = Map.copyOf(relatedVms);
     }
@@ -65,78 +65,78 @@ public record ClusterView(
         this(servers, Optional.empty(), List.of());
     }
 
-    public ClusterView with(Map<VmName, Shortage> newShortages) {
+    public ClusterView withShortages(Map<VmName, Shortage> newShortages) {
         return new ClusterView(
-                servers, disarmPeriod, claims, newShortages, estimates, votes, relatedVms);
+                servers, disarmPeriod, memoryClaims, newShortages, estimates, quorum, relatedVms);
     }
 
-    public ClusterView with(ProgressEstimates newEstimates) {
+    public ClusterView withEstimates(ProgressEstimates newEstimates) {
         return new ClusterView(
-                servers, disarmPeriod, claims, shortages, newEstimates, votes, relatedVms);
+                servers, disarmPeriod, memoryClaims, shortages, newEstimates, quorum, relatedVms);
     }
 
-    public ClusterView with(QuorumStatus newVotes) {
+    public ClusterView withQuorum(QuorumStatus newQuorum) {
         return new ClusterView(
-                servers, disarmPeriod, claims, shortages, estimates, newVotes, relatedVms);
+                servers, disarmPeriod, memoryClaims, shortages, estimates, newQuorum, relatedVms);
     }
 
     /** Returns a copy in which the server of the same name is replaced. */
-    public ClusterView with(ServerView replacement) {
+    public ClusterView withServer(ServerView replacement) {
         return new ClusterView(
                 servers.stream()
                         .map(server ->
                                 server.name().equals(replacement.name()) ? replacement : server)
                         .toList(),
                 disarmPeriod,
-                claims,
+                memoryClaims,
                 shortages,
                 estimates,
-                votes,
+                quorum,
                 relatedVms);
     }
 
-    public ClusterView asArmed() {
+    public ClusterView withFailoverEnabled() {
         return new ClusterView(
-                servers, Optional.empty(), claims, shortages, estimates, votes, relatedVms);
+                servers, Optional.empty(), memoryClaims, shortages, estimates, quorum, relatedVms);
     }
 
     public ClusterView withOnlyStartOrderClaims() {
         return new ClusterView(
                 servers,
                 disarmPeriod,
-                claims.stream().filter(MemoryClaim::awaitsStartOrder).toList(),
+                memoryClaims.stream().filter(MemoryClaim::awaitsStartOrder).toList(),
                 shortages,
                 estimates,
-                votes,
+                quorum,
                 relatedVms);
     }
 
     public ClusterView withRelatedVms(Map<VmName, RelatedVm> vms) {
-        return new ClusterView(servers, disarmPeriod, claims, shortages, estimates, votes, vms);
+        return new ClusterView(servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms);
     }
 
     /** Returns the view as if the VM were booting on the given server. */
-    public ClusterView withBooting(VmName vm, ServerName server) {
+    public ClusterView withVmBootingOn(VmName vm, ServerName server) {
         return withVmOn(vm, server, false);
     }
 
     /** Returns the view as if the VM had migrated to the given server without a reboot. */
-    public ClusterView withMigrated(VmName vm, ServerName server) {
+    public ClusterView withVmMigratedTo(VmName vm, ServerName server) {
         return withVmOn(vm, server, true);
     }
 
-    private ClusterView withVmOn(VmName vm, ServerName server, boolean isUp) {
+    private ClusterView withVmOn(VmName vm, ServerName server, boolean hasBooted) {
         var updated = new HashMap<>(relatedVms);
         updated.computeIfPresent(
                 vm,
                 (_, previous) ->
-                        new RelatedVm(previous.antiAffinityGroup(), Optional.of(server), isUp));
+                        new RelatedVm(previous.antiAffinityGroup(), Optional.of(server), hasBooted));
         return withRelatedVms(updated);
     }
 
     /** Counts the other VMs on a server that are in the given VM's anti-affinity group. */
     public long antiAffinityConflicts(VmSpec vm, ServerName server) {
-        var group = vm.placement().apart();
+        var group = vm.placement().antiAffinityGroup();
         return group.isEmpty()
                 ? 0
                 : relatedVms.entrySet().stream()
@@ -151,10 +151,10 @@ public record ClusterView(
      * A VM that belongs to an anti-affinity group or is a start dependency of another VM.
      *
      * @param server where the VM runs or is about to run
-     * @param isUp whether the VM has run long enough to have booted
+     * @param hasBooted whether the VM has run long enough to have booted
      */
     public record RelatedVm(
-            Optional<String> antiAffinityGroup, Optional<ServerName> server, boolean isUp) {}
+            Optional<String> antiAffinityGroup, Optional<ServerName> server, boolean hasBooted) {}
 
     public Optional<ServerView> server(ServerName name) {
         return servers.stream().filter(server -> server.name().equals(name)).findFirst();

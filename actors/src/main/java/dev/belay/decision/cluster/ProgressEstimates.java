@@ -37,7 +37,7 @@ public record ProgressEstimates(
      *
      * @param milestone completes the sentence "About 5 minutes until ..."
      */
-    public String describeRemaining(VmName vm, String milestone) {
+    public String describeRemainingTime(VmName vm, String milestone) {
         var remaining = remainingSyncTimes.get(vm);
         if (remaining == null) {
             return "";

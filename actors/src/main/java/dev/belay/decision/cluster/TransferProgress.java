@@ -1,6 +1,6 @@
 package dev.belay.decision.cluster;
 
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import java.util.Optional;
 
 /**
@@ -26,6 +26,6 @@ public record TransferProgress(long bytes, long totalBytes, Optional<String> wai
         }
         return totalBytes == 0
                 ? ""
-                : " This step: %s.".formatted(new ByteCount(bytes, totalBytes).text());
+                : " This step: %s.".formatted(new ByteProgress(bytes, totalBytes).text());
     }
 }

@@ -10,10 +10,10 @@ import dev.belay.decision.status.ObservedNode;
 import dev.belay.decision.status.Phrases;
 import dev.belay.decision.status.VmForecast;
 import dev.belay.decision.status.VmForecast.Outcome;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -59,30 +59,30 @@ public record Drill(
     /**
      * The predicted and actual outcome for one VM.
      *
-     * @param initialRunRight identifies the process that ran the VM when the drill started
+     * @param initialReplicaId identifies the process that ran the VM when the drill started
      * @param initialSecondary identifies the VM's secondary or disk mirror when the drill started
      * @param measurement empty until the outcome is known, or if the VM is no longer supposed to
      *     run
      */
     public record VmResult(
             VmForecast forecast,
-            Optional<RunRight> initialRunRight,
-            Optional<RunRight> initialSecondary,
+            Optional<ReplicaId> initialReplicaId,
+            Optional<ReplicaId> initialSecondary,
             int initialFailoverCount,
             Optional<Measurement> measurement) {
-        private static VmResult of(VmForecast forecast, Present vm) {
+        private static VmResult of(VmForecast forecast, Present vmState) {
             return new VmResult(
                     forecast,
-                    RunRights.current(vm),
-                    RunRights.secondary(vm),
-                    vm.vm().failoverCount(),
+                    ReplicaIds.current(vmState),
+                    ReplicaIds.secondary(vmState),
+                    vmState.vm().failoverCount(),
                     Optional.empty());
         }
 
-        private VmResult with(Measurement actual) {
+        private VmResult withMeasurement(Measurement actual) {
             return new VmResult(
                     forecast,
-                    initialRunRight,
+                    initialReplicaId,
                     initialSecondary,
                     initialFailoverCount,
                     Optional.of(actual));
@@ -93,14 +93,14 @@ public record Drill(
         }
 
         /** Returns whether the VM is running and no longer depends on the isolated server. */
-        private boolean runsWithout(Present vm, ServerName isolatedServer) {
+        private boolean isRunningWithout(Present vmState, ServerName isolatedServer) {
             boolean isRunning =
-                    switch (vm) {
+                    switch (vmState) {
                         case VmState.Running _,
                                 VmState.Pairing _,
                                 VmState.Syncing _,
                                 VmState.Lockstep _ ->
-                                vm.vm().failover().isEmpty();
+                                vmState.vm().failover().isEmpty();
                         case VmState.Stopped _,
                                 VmState.Waiting _,
                                 VmState.Placing _,
@@ -113,18 +113,18 @@ public record Drill(
                     };
             return isRunning
                     && Stream.concat(
-                                    RunRights.current(vm).stream(),
-                                    RunRights.secondary(vm).stream())
-                            .map(RunRight::server)
+                                    ReplicaIds.current(vmState).stream(),
+                                    ReplicaIds.secondary(vmState).stream())
+                            .map(ReplicaId::server)
                             .noneMatch(isolatedServer::equals);
         }
 
-        private Measurement measure(Present vm) {
-            var runRight = RunRights.current(vm).filter(_ -> !RunRights.isDownOrFailingOver(vm));
+        private Measurement measure(Present vmState) {
+            var replicaId = ReplicaIds.current(vmState).filter(_ -> !ReplicaIds.isDownOrFailingOver(vmState));
             return new Measurement(
-                    runRight.map(this::outcome).orElse(Outcome.STAYS_DOWN),
-                    runRight.map(RunRight::server),
-                    vm.vm().reports().stream()
+                    replicaId.map(this::outcome).orElse(Outcome.STAYS_DOWN),
+                    replicaId.map(ReplicaId::server),
+                    vmState.vm().failoverReports().stream()
                             .filter(report -> report.number() > initialFailoverCount)
                             .flatMap(report -> report.duration().stream())
                             .findFirst()
@@ -132,13 +132,13 @@ public record Drill(
         }
 
         /**
-         * Classifies the outcome. A {@link RunRight} that did not exist before the drill means that
+         * Classifies the outcome. A {@link ReplicaId} that did not exist before the drill means that
          * the VM was restarted.
          */
-        private Outcome outcome(RunRight currentRunRight) {
-            return initialRunRight.filter(currentRunRight::equals).isPresent()
+        private Outcome outcome(ReplicaId currentReplicaId) {
+            return initialReplicaId.filter(currentReplicaId::equals).isPresent()
                     ? Outcome.RUNS_ON
-                    : initialSecondary.filter(currentRunRight::equals).isPresent()
+                    : initialSecondary.filter(currentReplicaId::equals).isPresent()
                             ? Outcome.TAKEN_OVER
                             : Outcome.BOOTS;
         }
@@ -188,18 +188,18 @@ public record Drill(
                             .formatted(offlineNodes));
         }
         return cluster.view()
-                .votes()
+                .quorum()
                 .quorumLossWarning(node.name())
                 .or(() ->
                         forecast.vmForecasts().stream()
-                                .filter(prediction -> prediction.server().isEmpty())
+                                .filter(vmForecast -> vmForecast.server().isEmpty())
                                 .findFirst()
-                                .map(prediction ->
+                                .map(vmForecast ->
                                         "%s. VM %s: %s"
                                                 .formatted(
                                                         forecast.summary(),
-                                                        prediction.vm(),
-                                                        prediction.explanation())));
+                                                        vmForecast.vm(),
+                                                        vmForecast.explanation())));
     }
 
     /** Returns the initial state of a drill, given all VMs of the cluster. */
@@ -210,14 +210,14 @@ public record Drill(
                 Stage.CUT,
                 false,
                 forecast.vmForecasts().stream()
-                        .flatMap(prediction ->
-                                find(prediction.vm(), vms).stream()
-                                        .map(vm -> VmResult.of(prediction, vm)))
+                        .flatMap(vmForecast ->
+                                findVm(vmForecast.vm(), vms).stream()
+                                        .map(vmState -> VmResult.of(vmForecast, vmState)))
                         .toList());
     }
 
-    private static Optional<Present> find(VmName name, Collection<Present> vms) {
-        return vms.stream().filter(vm -> vm.name().equals(name)).findFirst();
+    private static Optional<Present> findVm(VmName name, Collection<Present> vms) {
+        return vms.stream().filter(vmState -> vmState.name().equals(name)).findFirst();
     }
 
     /**
@@ -242,7 +242,7 @@ public record Drill(
                 wasIsolationDetected || isLost,
                 stage == Stage.CUT
                         ? vmResults.stream()
-                                .map(vmResult -> update(vmResult, cluster, isReconnected))
+                                .map(vmResult -> measureIfSettled(vmResult, cluster, isReconnected))
                                 .toList()
                         : vmResults);
     }
@@ -263,18 +263,18 @@ public record Drill(
     }
 
     /** Records a VM's outcome once the VM has recovered, or at the final check in any case. */
-    private VmResult update(VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
-        return find(vmResult.forecast().vm(), cluster.vms())
-                .filter(vm -> vmResult.measurement().isEmpty() && vm.vm().shouldRun())
-                .filter(vm -> isFinalCheck || vmResult.runsWithout(vm, server))
-                .map(vm -> vmResult.with(vmResult.measure(vm)))
+    private VmResult measureIfSettled(VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
+        return findVm(vmResult.forecast().vm(), cluster.vms())
+                .filter(vmState -> vmResult.measurement().isEmpty() && vmState.vm().shouldRun())
+                .filter(vmState -> isFinalCheck || vmResult.isRunningWithout(vmState, server))
+                .map(vmState -> vmResult.withMeasurement(vmResult.measure(vmState)))
                 .orElse(vmResult);
     }
 
     /**
      * Returns whether the VMs behaved as forecast and the server has rejoined or may still rejoin.
      */
-    public boolean isAsForecast() {
+    public boolean matchesForecast() {
         return stage != Stage.AWAY && vmsMatchedForecast();
     }
 
@@ -317,7 +317,7 @@ public record Drill(
                         .toList();
         return deviatingVms.isEmpty()
                 ? "The drill went as predicted"
-                : "The drill did not go as predicted for " + Phrases.list(deviatingVms);
+                : "The drill did not go as predicted for " + Phrases.joinNames(deviatingVms);
     }
 
     /** Returns a copy without the VMs that the user is not allowed to see. */

@@ -35,7 +35,7 @@ public final class DrillPreconditions {
         return versionError
                 .or(() ->
                         Drill.refusalReason(
-                                findNode(server, cluster), cluster, forecast(server, cluster, now)))
+                                requireNode(server, cluster), cluster, forecast(server, cluster, now)))
                 .or(() ->
                         needsPowerOffConsent
                                 ? Optional.of(
@@ -45,10 +45,10 @@ public final class DrillPreconditions {
     }
 
     public static Forecast forecast(ServerName server, ObservedCluster cluster, Instant now) {
-        return FailureForecaster.forecast(findNode(server, cluster), cluster, now);
+        return FailureForecaster.forecast(requireNode(server, cluster), cluster, now);
     }
 
-    private static ObservedNode findNode(ServerName server, ObservedCluster cluster) {
+    private static ObservedNode requireNode(ServerName server, ObservedCluster cluster) {
         return cluster.nodes().stream()
                 .filter(node -> node.name().equals(server))
                 .findFirst()

@@ -25,7 +25,7 @@ public final class DrillSchedule {
             boolean isUpdating,
             ServerName self,
             Instant now) {
-        return isUpdating || !isHealthy(cluster)
+        return isUpdating || !isReadyForDrill(cluster)
                 ? Optional.empty()
                 : plan.dueServer(
                                 now,
@@ -37,7 +37,7 @@ public final class DrillSchedule {
                                 monitoringNode(cluster, server).filter(self::equals).isPresent());
     }
 
-    private static boolean isHealthy(ObservedCluster cluster) {
+    private static boolean isReadyForDrill(ObservedCluster cluster) {
         return cluster.isCurrent()
                 && cluster.view().disarmPeriod().isEmpty()
                 && cluster.nodes().stream()

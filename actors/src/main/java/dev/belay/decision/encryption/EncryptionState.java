@@ -11,23 +11,23 @@ import java.util.stream.Stream;
  * The state of the encryption between nodes, including each node's public key.
  *
  * @param version the number of events applied, so a higher value identifies the newer copy
- * @param plaintextClosed whether nodes may close their plaintext ports, because all nodes encrypt
+ * @param mayClosePlaintextPorts whether nodes may close their plaintext ports, because all nodes encrypt
  *     their traffic
  * @param keys may include removed nodes, so look up keys by the names of the current nodes
- * @param pendingRenewals the nodes that were asked for a new key and have not generated it yet
+ * @param pendingRotations the nodes that were asked for a new key and have not generated it yet
  */
 public record EncryptionState(
         @WireName("changes") long version,
         @WireName("wanted") boolean enabled,
-        @WireName("closed") boolean plaintextClosed,
+        @WireName("closed") boolean mayClosePlaintextPorts,
         List<NodeKey> keys,
-        @WireName("renewals") List<ServerName> pendingRenewals) {
+        @WireName("renewals") List<ServerName> pendingRotations) {
     public static final EncryptionState INITIAL =
             new EncryptionState(0, false, false, List.of(), List.of());
 
     public EncryptionState {
         keys = List.copyOf(keys);
-        pendingRenewals = List.copyOf(pendingRenewals);
+        pendingRotations = List.copyOf(pendingRotations);
     }
 
     /**
@@ -36,7 +36,7 @@ public record EncryptionState(
      * @param address the node's address on the cluster network
      * @param key the public key
      * @param sendsEncrypted whether the node encrypts all traffic to other nodes
-     * @param plaintextClosed whether the node rejects plaintext traffic
+     * @param portsClosed whether the node rejects plaintext traffic
      * @param nextKey the key that the node will switch to once the other nodes have it
      */
     public record NodeKey(
@@ -44,15 +44,15 @@ public record EncryptionState(
             String address,
             String key,
             @WireName("speaks") boolean sendsEncrypted,
-            @WireName("closed") boolean plaintextClosed,
+            @WireName("closed") boolean portsClosed,
             @WireName("next") Optional<String> nextKey) {
         public NodeKey(
                 ServerName node,
                 String address,
                 String key,
                 boolean sendsEncrypted,
-                boolean plaintextClosed) {
-            this(node, address, key, sendsEncrypted, plaintextClosed, Optional.empty());
+                boolean portsClosed) {
+            this(node, address, key, sendsEncrypted, portsClosed, Optional.empty());
         }
 
         Stream<String> allKeys() {

@@ -49,7 +49,7 @@ public final class EncryptionStateMachine {
                         List.of());
             }
             case EncryptionInput.RenewKey(var node)
-                    when state.pendingRenewals().contains(node)
+                    when state.pendingRotations().contains(node)
                             || state.keyOf(node).flatMap(NodeKey::nextKey).isPresent() ->
                     new Ignored<>("already in progress");
             case EncryptionInput.RenewKey(var node) when state.keyOf(node).isEmpty() ->
@@ -77,11 +77,11 @@ public final class EncryptionStateMachine {
                                     node,
                                     address,
                                     key,
-                                    state.plaintextClosed(),
-                                    state.plaintextClosed()));
+                                    state.mayClosePlaintextPorts(),
+                                    state.mayClosePlaintextPorts()));
             case EncryptionInput.ClosePlaintextPorts(var nodes) ->
                     state.enabled()
-                                    && !state.plaintextClosed()
+                                    && !state.mayClosePlaintextPorts()
                                     && state.areAllSendingEncrypted(nodes)
                             ? accepted(new PlaintextPortsClosed(at))
                             : new Ignored<>("not all nodes encrypt their traffic yet");
@@ -93,24 +93,24 @@ public final class EncryptionStateMachine {
      * would displace each other.
      */
     private static Decision<EncryptionEvent, Void> publishKey(
-            EncryptionState state, Instant at, NodeKey key) {
-        if (!key.allKeys().allMatch(publicKey -> KEY_PATTERN.matcher(publicKey).matches())) {
-            return conflict("%s sent an invalid key".formatted(key.node()));
+            EncryptionState state, Instant at, NodeKey nodeKey) {
+        if (!nodeKey.allKeys().allMatch(publicKey -> KEY_PATTERN.matcher(publicKey).matches())) {
+            return conflict("%s sent an invalid key".formatted(nodeKey.node()));
         }
-        if (!IPV4_PATTERN.matcher(key.address()).matches()) {
+        if (!IPV4_PATTERN.matcher(nodeKey.address()).matches()) {
             return conflict(
                     "Cluster encryption requires IPv4, but %s has the address %s"
-                            .formatted(key.node(), key.address()));
+                            .formatted(nodeKey.node(), nodeKey.address()));
         }
         return state.keys().stream()
-                .filter(other -> !other.node().equals(key.node()))
-                .filter(other -> other.allKeys().anyMatch(key.allKeys().toList()::contains))
+                .filter(other -> !other.node().equals(nodeKey.node()))
+                .filter(other -> other.allKeys().anyMatch(nodeKey.allKeys().toList()::contains))
                 .findFirst()
                 .<Decision<EncryptionEvent, Void>>map(other ->
                         conflict(
                                 "%s has the same key as %s because its data directory was copied. Delete tunnel/key from the copy"
-                                        .formatted(key.node(), other.node())))
-                .orElseGet(() -> accepted(new NodeKeyPublished(at, key)));
+                                        .formatted(nodeKey.node(), other.node())))
+                .orElseGet(() -> accepted(new NodeKeyPublished(at, nodeKey)));
     }
 
     /** Applies an event unconditionally. All validation belongs in {@link #decide}. */
@@ -119,42 +119,42 @@ public final class EncryptionStateMachine {
         return switch (event) {
             case EncryptionConfigured(_, var enabled) ->
                     new EncryptionState(
-                            version, enabled, false, state.keys(), state.pendingRenewals());
+                            version, enabled, false, state.keys(), state.pendingRotations());
             case NodeKeyPublished(_, var key) ->
                     new EncryptionState(
                             version,
                             state.enabled(),
-                            state.plaintextClosed(),
-                            Stream.concat(keysExcept(state, key.node()), Stream.of(key)).toList(),
+                            state.mayClosePlaintextPorts(),
+                            Stream.concat(keysWithout(state, key.node()), Stream.of(key)).toList(),
                             key.nextKey().isPresent()
-                                    ? renewalsWithout(state, key.node())
-                                    : state.pendingRenewals());
+                                    ? pendingRotationsWithout(state, key.node())
+                                    : state.pendingRotations());
             case KeyRenewalRequested(_, var node) ->
                     new EncryptionState(
                             version,
                             state.enabled(),
-                            state.plaintextClosed(),
+                            state.mayClosePlaintextPorts(),
                             state.keys(),
-                            Stream.concat(state.pendingRenewals().stream(), Stream.of(node))
+                            Stream.concat(state.pendingRotations().stream(), Stream.of(node))
                                     .toList());
             case NodeKeyForgotten(_, var node) ->
                     new EncryptionState(
                             version,
                             state.enabled(),
-                            state.plaintextClosed(),
-                            keysExcept(state, node).toList(),
-                            renewalsWithout(state, node));
+                            state.mayClosePlaintextPorts(),
+                            keysWithout(state, node).toList(),
+                            pendingRotationsWithout(state, node));
             case PlaintextPortsClosed _ ->
                     new EncryptionState(
-                            version, state.enabled(), true, state.keys(), state.pendingRenewals());
+                            version, state.enabled(), true, state.keys(), state.pendingRotations());
         };
     }
 
-    private static List<ServerName> renewalsWithout(EncryptionState state, ServerName node) {
-        return state.pendingRenewals().stream().filter(other -> !other.equals(node)).toList();
+    private static List<ServerName> pendingRotationsWithout(EncryptionState state, ServerName node) {
+        return state.pendingRotations().stream().filter(other -> !other.equals(node)).toList();
     }
 
-    private static Stream<NodeKey> keysExcept(EncryptionState state, ServerName node) {
+    private static Stream<NodeKey> keysWithout(EncryptionState state, ServerName node) {
         return state.keys().stream().filter(other -> !other.node().equals(node));
     }
 }

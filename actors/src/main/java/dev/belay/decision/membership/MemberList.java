@@ -55,12 +55,12 @@ public record MemberList(
     /**
      * A token that lets one node join.
      *
-     * @param hash the token's hash. The token itself is not stored.
+     * @param tokenHash the token's hash. The token itself is not stored.
      * @param usedBy the node that joined with the token. That node gets the same reply if it
      *     retries.
      */
     public record Invitation(
-            String hash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
+            @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
 
     public boolean isFounded() {
         return !nodes.isEmpty();

@@ -65,7 +65,7 @@ public final class MembershipStateMachine {
                                     .formatted(MAX_UNUSED_TOKENS));
             case MembershipInput.Invite(var tokenHash) ->
                     accepted(new JoinTokenCreated(at, tokenHash, at.plus(TOKEN_LIFETIME)));
-            case MembershipInput.Join join -> join(members, at, join);
+            case MembershipInput.Join request -> onJoin(members, at, request);
             case MembershipInput.SetMaxVoters(var maxVoters)
                     when maxVoters == members.maxVoters() ->
                     new Ignored<>("voter count unchanged");
@@ -77,7 +77,7 @@ public final class MembershipStateMachine {
                                 at, maxVoters, assignment.nodes(), assignment.raftIdsIssued()));
             }
             case MembershipInput.Remove(var name, var removalBlocker) ->
-                    remove(members, at, name, removalBlocker);
+                    onRemove(members, at, name, removalBlocker);
         };
     }
 
@@ -85,63 +85,63 @@ public final class MembershipStateMachine {
         return invitation.usedBy().isEmpty() && invitation.expiresAt().isAfter(at);
     }
 
-    private static Decision<MembershipEvent, Void> join(
-            MemberList members, Instant at, MembershipInput.Join join) {
-        var token =
+    private static Decision<MembershipEvent, Void> onJoin(
+            MemberList members, Instant at, MembershipInput.Join request) {
+        var storedToken =
                 members.invitations().stream()
-                        .filter(invitation -> invitation.hash().equals(join.tokenHash()))
+                        .filter(invitation -> invitation.tokenHash().equals(request.tokenHash()))
                         .findFirst();
         // Accept a retry, because the reply may have been lost. A repeated request after the token
         // has expired is not a retry: it comes from a node that has lost its data.
-        if (token.isPresent()
-                && token.get().usedBy().equals(Optional.of(join.name()))
-                && token.get().expiresAt().isAfter(at)) {
-            return members.node(join.name())
-                    .filter(node -> node.address().equals(join.address()))
+        if (storedToken.isPresent()
+                && storedToken.get().usedBy().equals(Optional.of(request.name()))
+                && storedToken.get().expiresAt().isAfter(at)) {
+            return members.node(request.name())
+                    .filter(node -> node.address().equals(request.address()))
                     .<Decision<MembershipEvent, Void>>map(_ -> new Ignored<>("already joined"))
                     .orElseGet(() -> conflict("This token was already used by another machine"));
         }
-        return refusalReason(members, at, join, token)
+        return refusalReason(members, at, request, storedToken)
                 .<Decision<MembershipEvent, Void>>map(Decision::conflict)
-                .orElseGet(() -> accepted(nodeAddedEvent(members, at, join)));
+                .orElseGet(() -> accepted(nodeAddedEvent(members, at, request)));
     }
 
     private static Optional<String> refusalReason(
-            MemberList members, Instant at, MembershipInput.Join join, Optional<Invitation> token) {
+            MemberList members, Instant at, MembershipInput.Join request, Optional<Invitation> storedToken) {
         var newTokenHint = "Create a new one by running 'belay server add' on a cluster node";
-        if (token.isEmpty()) {
+        if (storedToken.isEmpty()) {
             return Optional.of("This token does not belong to this cluster. " + newTokenHint);
         }
-        if (token.get().usedBy().isPresent()) {
+        if (storedToken.get().usedBy().isPresent()) {
             return Optional.of(
                     "This token was already used by %s. %s"
-                            .formatted(token.get().usedBy().get(), newTokenHint));
+                            .formatted(storedToken.get().usedBy().get(), newTokenHint));
         }
-        if (!token.get().expiresAt().isAfter(at)) {
+        if (!storedToken.get().expiresAt().isAfter(at)) {
             return Optional.of(
                     "This token has expired (tokens are valid for one hour). " + newTokenHint);
         }
-        if (join.replacedNode().isPresent() && members.node(join.replacedNode().get()).isEmpty()) {
+        if (request.replacedNode().isPresent() && members.node(request.replacedNode().get()).isEmpty()) {
             return Optional.of(
                     "Cannot replace %s: no such node. See: belay server list"
-                            .formatted(join.replacedNode().get()));
+                            .formatted(request.replacedNode().get()));
         }
-        if (members.node(join.name()).isPresent() || members.formerNames().contains(join.name())) {
+        if (members.node(request.name()).isPresent() || members.formerNames().contains(request.name())) {
             return Optional.of(
                     "The name %s belongs to a %s member of this cluster. Choose a different name: belay join --name NAME"
                             .formatted(
-                                    join.name(),
-                                    members.node(join.name()).isPresent() ? "current" : "former"));
+                                    request.name(),
+                                    members.node(request.name()).isPresent() ? "current" : "former"));
         }
         var addressOwner =
-                membersExcept(members, join.replacedNode())
-                        .filter(node -> node.address().equals(join.address()))
+                membersExcept(members, request.replacedNode())
+                        .filter(node -> node.address().equals(request.address()))
                         .findFirst();
         return addressOwner
                 .map(node ->
                         "The address %s is already used by %s. Specify this machine's address on the cluster network: belay join --address ADDRESS"
-                                .formatted(join.address(), node.name()))
-                .or(join::removalBlocker);
+                                .formatted(request.address(), node.name()))
+                .or(request::removalBlocker);
     }
 
     private static Stream<Member> membersExcept(MemberList members, Optional<ServerName> excluded) {
@@ -149,20 +149,20 @@ public final class MembershipStateMachine {
     }
 
     private static NodeAdded nodeAddedEvent(
-            MemberList members, Instant at, MembershipInput.Join join) {
-        var nodes = new ArrayList<>(membersExcept(members, join.replacedNode()).toList());
-        nodes.add(new Member(join.name(), join.witness(), join.address(), ""));
+            MemberList members, Instant at, MembershipInput.Join request) {
+        var nodes = new ArrayList<>(membersExcept(members, request.replacedNode()).toList());
+        nodes.add(new Member(request.name(), request.witness(), request.address(), ""));
         var assignment = VoterSelection.assign(nodes, members.raftIdsIssued(), members.maxVoters());
         return new NodeAdded(
                 at,
-                join.name(),
-                join.tokenHash(),
-                join.replacedNode(),
+                request.name(),
+                request.tokenHash(),
+                request.replacedNode(),
                 assignment.nodes(),
                 assignment.raftIdsIssued());
     }
 
-    private static Decision<MembershipEvent, Void> remove(
+    private static Decision<MembershipEvent, Void> onRemove(
             MemberList members, Instant at, ServerName name, Optional<String> removalBlocker) {
         if (members.node(name).isEmpty()) {
             return members.formerNames().contains(name)
@@ -231,7 +231,7 @@ public final class MembershipStateMachine {
                             members.maxVoters(),
                             members.invitations().stream()
                                     .map(invitation ->
-                                            invitation.hash().equals(tokenHash)
+                                            invitation.tokenHash().equals(tokenHash)
                                                     ? new Invitation(
                                                             tokenHash,
                                                             invitation.expiresAt(),

@@ -12,7 +12,7 @@ import java.util.Optional;
  *
  * @param isOnlyVoter whether the node is the only Raft voter, and thus has the only copy of the
  *     cluster log
- * @param mayRunVms whether any VM may be running on the node
+ * @param mayBeRunningVms whether any VM may be running on the node
  */
 public record NodeRemovalCheck(
         ServerName name,
@@ -20,11 +20,11 @@ public record NodeRemovalCheck(
         boolean isOnlyVoter,
         QuorumStatus quorum,
         ServerState state,
-        boolean mayRunVms) {
+        boolean mayBeRunningVms) {
     /**
      * Returns the reason why the node cannot leave yet, with a remedy, or empty if it can leave.
      */
-    public Optional<String> refusalReason(Collection<Present> vms) {
+    public Optional<String> refusalReason(Collection<Present> vmStates) {
         if (isOnlyVoter) {
             return Optional.of(
                     "%s is the only voting node and has the only copy of the cluster log. First add a third node, such as a witness, and wait until it becomes a voter: belay server add"
@@ -37,22 +37,22 @@ public record NodeRemovalCheck(
                             .formatted(name, quorum.unresponsive().getFirst()));
         }
         var dependentVms =
-                vms.stream()
-                        .filter(vm -> vm.vm().isUpToDateOnlyOn(name))
-                        .map(vm -> vm.name().value())
+                vmStates.stream()
+                        .filter(vmState -> vmState.vm().hasUpToDateDisksOnlyOn(name))
+                        .map(vmState -> vmState.name().value())
                         .sorted()
                         .toList();
         return dependentVms.isEmpty()
-                ? refuseIfVmsMayRun()
+                ? runningVmsRefusal()
                 : Optional.of(
                         "Only %s has up-to-date disks for %s. Start the server, or delete these VMs first: belay vm delete <name>"
                                 .formatted(name, String.join(", ", dependentVms)));
     }
 
-    private Optional<String> refuseIfVmsMayRun() {
+    private Optional<String> runningVmsRefusal() {
         return switch (state) {
             case ServerState.Unknown _, ServerState.Fenced _ -> Optional.empty();
-            case ServerState.Live live when live.maintenance().isPresent() && !mayRunVms ->
+            case ServerState.Live live when live.maintenance().isPresent() && !mayBeRunningVms ->
                     Optional.empty();
             case ServerState.Live _ when isReachable ->
                     Optional.of(

@@ -24,9 +24,9 @@ public final class CheckpointDelayPolicy {
     /**
      * Statistics for checkpoints that were taken with the same delay.
      *
-     * @param onDemand how many of them were triggered before the delay had elapsed
+     * @param onDemandCheckpoints how many of them were triggered before the delay had elapsed
      */
-    public record Sample(int checkpoints, int onDemand, Duration typicalPause) {}
+    public record Sample(int checkpoints, int onDemandCheckpoints, Duration typicalPause) {}
 
     /** The allowed range of the delay. */
     public record Bounds(Duration shortest, Duration longest) {
@@ -49,13 +49,13 @@ public final class CheckpointDelayPolicy {
 
     /** Returns the delay to use from now on, given a sample taken with the current delay. */
     public static Duration nextDelay(
-            Duration currentDelay, Sample sample, Duration budget, Bounds bounds) {
+            Duration currentDelay, Sample sample, Duration latencyBudget, Bounds bounds) {
         // If most checkpoints are on demand, changing the delay has no effect.
         if (sample.checkpoints() < MIN_SAMPLE_SIZE
-                || 2 * sample.onDemand() > sample.checkpoints()) {
+                || 2 * sample.onDemandCheckpoints() > sample.checkpoints()) {
             return currentDelay;
         }
-        var preferredDelay = bounds.clamp(budget);
+        var preferredDelay = bounds.clamp(latencyBudget);
         var minDelay = bounds.clamp(sample.typicalPause().multipliedBy(MIN_DELAY_TO_PAUSE_RATIO));
         if (minDelay.compareTo(preferredDelay) <= 0) {
             return preferredDelay;

@@ -7,11 +7,11 @@ import java.time.Duration;
  * local monotonic clock. Silence does not prove that the peer has failed. It only lets this server
  * ask for permission to continue alone.
  *
- * @param reported whether the current silence has already been reported
+ * @param hasReportedSilence whether the current silence has already been reported
  */
 public record PeerSilenceDetector(
-        Duration lastHeartbeatAt, Duration lastCheckAt, boolean reported) {
-    public record CheckResult(PeerSilenceDetector next, boolean becameSilent) {}
+        Duration lastHeartbeatAt, Duration lastCheckAt, boolean hasReportedSilence) {
+    public record CheckResult(PeerSilenceDetector updatedDetector, boolean becameSilent) {}
 
     public static PeerSilenceDetector startingAt(Duration now) {
         return new PeerSilenceDetector(now, now, false);
@@ -27,11 +27,11 @@ public record PeerSilenceDetector(
      */
     public CheckResult check(Duration now, Duration timeout) {
         if (now.minus(lastCheckAt).compareTo(timeout.dividedBy(2)) > 0) {
-            return new CheckResult(new PeerSilenceDetector(now, now, reported), false);
+            return new CheckResult(new PeerSilenceDetector(now, now, hasReportedSilence), false);
         }
         boolean isSilent = now.minus(lastHeartbeatAt).compareTo(timeout) > 0;
         return new CheckResult(
-                new PeerSilenceDetector(lastHeartbeatAt, now, reported || isSilent),
-                isSilent && !reported);
+                new PeerSilenceDetector(lastHeartbeatAt, now, hasReportedSilence || isSilent),
+                isSilent && !hasReportedSilence);
     }
 }

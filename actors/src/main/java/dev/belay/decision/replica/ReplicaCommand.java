@@ -6,7 +6,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.CdromSpec;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
@@ -28,65 +28,65 @@ public sealed interface ReplicaCommand {
      * Starts the replica. The reply is {@code Started}, {@code StartedAndExited} or {@code
      * StartFailed}.
      */
-    record Launch(RunRight runRight, VmSpec spec, DiskHistory diskHistory)
+    record Launch(ReplicaId replicaId, VmSpec spec, DiskHistory diskHistory)
             implements ReplicaCommand {}
 
     /** Prepares a secondary. The reply is {@code SecondaryPrepared} or {@code StartFailed}. */
     record Prepare(
-            RunRight runRight,
-            RunRight primary,
+            ReplicaId replicaId,
+            ReplicaId primary,
             PairPurpose purpose,
             VmSpec spec,
             DiskHistory diskHistory)
             implements ReplicaCommand {}
 
     /** Waits until the secondary is in sync. The only possible reply is {@code SecondaryInSync}. */
-    record AwaitSync(RunRight runRight, RunRight primary) implements ReplicaCommand {}
+    record AwaitSync(ReplicaId replicaId, ReplicaId primary) implements ReplicaCommand {}
 
     /**
      * Syncs a secondary. The replies are {@code SyncProgressed}, then {@code SyncCompleted} or
      * {@code SyncFailed}.
      */
-    record Sync(RunRight runRight, RunRight secondary, PairAddress address)
+    record Sync(ReplicaId replicaId, ReplicaId secondary, PairAddress address)
             implements ReplicaCommand {}
 
     /**
      * Continues without the peer (the loser). The reply is {@code WentSolo} or {@code
      * GoSoloFailed}.
      */
-    record GoSolo(RunRight runRight, RunRight loser) implements ReplicaCommand {}
+    record GoSolo(ReplicaId replicaId, ReplicaId loser) implements ReplicaCommand {}
 
     /**
-     * Switches to the mirror's disks. The reply is {@code DisksBorrowed} or {@code BorrowFailed}.
+     * Switches to the mirror's disks. The reply is {@code DisksBorrowed} or {@code DiskBorrowingFailed}.
      */
-    record Borrow(RunRight runRight, RunRight mirror) implements ReplicaCommand {}
+    record BorrowDisks(ReplicaId replicaId, ReplicaId mirror) implements ReplicaCommand {}
 
     /** Inserts ISOs into the guest's CD drives, unless they are already inserted. */
-    record InsertIsos(RunRight runRight, List<CdromSpec> drives) implements ReplicaCommand {
+    record InsertIsos(ReplicaId replicaId, List<CdromSpec> drives) implements ReplicaCommand {
         public InsertIsos {
             drives = List.copyOf(drives);
         }
     }
 
     /** Grows the disks. On success, the entity receives {@code DisksGrown}. */
-    record GrowDisks(RunRight runRight, List<DiskSpec> disks) implements ReplicaCommand {
+    record GrowDisks(ReplicaId replicaId, List<DiskSpec> disks) implements ReplicaCommand {
         public GrowDisks {
             disks = List.copyOf(disks);
         }
     }
 
     /** Takes a lockstep checkpoint now. The entity receives {@code HandOver} even if that fails. */
-    record TakeCheckpoint(RunRight runRight, RunRight secondary, boolean userRequested)
+    record TakeCheckpoint(ReplicaId replicaId, ReplicaId secondary, boolean userRequested)
             implements ReplicaCommand {}
 
     /** Tells the hypervisor that this pair's lockstep has been committed to the journal. */
-    record RecordLockstep(RunRight runRight, RunRight peer) implements ReplicaCommand {}
+    record RecordLockstep(ReplicaId replicaId, ReplicaId peer) implements ReplicaCommand {}
 
     /**
      * Terminates this replica and all older ones. The reply is {@code StopCompleted} or {@code
      * StopFailed}.
      */
-    record Terminate(RunRight runRight, boolean kill) implements ReplicaCommand {}
+    record Terminate(ReplicaId replicaId, boolean kill) implements ReplicaCommand {}
 
     /**
      * Checks a disk job. The entity receives {@code DiskJobFinished} unless the job is still
@@ -95,7 +95,7 @@ public sealed interface ReplicaCommand {
     record CheckJob(DiskJob job) implements ReplicaCommand {}
 
     /** Aborts the replica's start if it is still copying a disk, because a copy may take hours. */
-    record CancelCopy(RunRight runRight) implements ReplicaCommand {}
+    record CancelCopy(ReplicaId replicaId) implements ReplicaCommand {}
 
     record NotifyEntity(VmInput report) implements ReplicaCommand {}
 }

@@ -11,16 +11,16 @@ import dev.belay.decision.replica.ReplicaCommand.Prepare;
 import dev.belay.decision.replica.ReplicaCommand.Sync;
 import dev.belay.decision.replica.ReplicaCommand.Terminate;
 import dev.belay.decision.replica.ReplicaState.Alone;
-import dev.belay.decision.replica.ReplicaState.Borrowing;
+import dev.belay.decision.replica.ReplicaState.BorrowingDisks;
 import dev.belay.decision.replica.ReplicaState.GoingSolo;
-import dev.belay.decision.replica.ReplicaState.MigratingToLender;
+import dev.belay.decision.replica.ReplicaState.MigratingToDiskLender;
 import dev.belay.decision.replica.ReplicaState.PairRole;
 import dev.belay.decision.replica.ReplicaState.Primary;
 import dev.belay.decision.replica.ReplicaState.Running;
 import dev.belay.decision.replica.ReplicaState.Secondary;
 import dev.belay.decision.replica.ReplicaState.Stopping;
 import dev.belay.decision.replica.ReplicaState.Syncing;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -56,7 +56,7 @@ public final class ReplicaPairing {
     // ---- Secondary side
 
     /** Handles a repeated prepare command for a secondary that is already running. */
-    static Transition<ReplicaState, ReplicaCommand> prepare(
+    static Transition<ReplicaState, ReplicaCommand> onRepeatedPrepare(
             ReplicaState state, Running running, Prepare command) {
         if (!(running.role() instanceof Secondary(var primary, var address))
                 || !primary.equals(command.primary())) {
@@ -69,7 +69,7 @@ public final class ReplicaPairing {
                         .<ReplicaCommand>map(preparedAddress ->
                                 new NotifyEntity(
                                         new VmInput.SecondaryReady(
-                                                running.runRight(), preparedAddress)))
+                                                running.replicaId(), preparedAddress)))
                         .orElse(command));
     }
 
@@ -83,10 +83,10 @@ public final class ReplicaPairing {
                         && primary.equals(prepared.primary())
                 ? Transition.of(
                         state.withPhase(
-                                running.with(
+                                running.withRole(
                                         new Secondary(primary, Optional.of(prepared.address())))),
                         new NotifyEntity(
-                                new VmInput.SecondaryReady(running.runRight(), prepared.address())))
+                                new VmInput.SecondaryReady(running.replicaId(), prepared.address())))
                 : Transition.of(state);
     }
 
@@ -96,7 +96,7 @@ public final class ReplicaPairing {
     static Transition<ReplicaState, ReplicaCommand> awaitSync(
             ReplicaState state, Running running, VmAction.AwaitSync command) {
         return isSecondaryOf(running, command.primary())
-                ? Transition.of(state, new AwaitSync(running.runRight(), command.primary()))
+                ? Transition.of(state, new AwaitSync(running.replicaId(), command.primary()))
                 : Transition.of(state);
     }
 
@@ -106,11 +106,11 @@ public final class ReplicaPairing {
                 ? Transition.of(
                         state,
                         new NotifyEntity(
-                                new VmInput.SyncConfirmed(event.primary(), running.runRight())))
+                                new VmInput.SyncConfirmed(event.primary(), running.replicaId())))
                 : Transition.of(state);
     }
 
-    private static boolean isSecondaryOf(Running running, RunRight primary) {
+    private static boolean isSecondaryOf(Running running, ReplicaId primary) {
         return running.role() instanceof Secondary s && s.primary().equals(primary);
     }
 
@@ -125,35 +125,35 @@ public final class ReplicaPairing {
                             state,
                             new NotifyEntity(
                                     new VmInput.SyncFailed(
-                                            running.runRight(),
+                                            running.replicaId(),
                                             secondary,
                                             "this sync attempt has already ended")));
             case Alone _ -> {
                 var next = state.withEpochFloorAtLeast(secondary.epoch());
                 yield Transition.of(
-                        next.withPhase(running.with(new Syncing(secondary, true))),
+                        next.withPhase(running.withRole(new Syncing(secondary, true))),
                         new PersistEpochFloor(next.epochFloor()),
-                        new Sync(running.runRight(), secondary, command.address()));
+                        new Sync(running.replicaId(), secondary, command.address()));
             }
             case Syncing s when s.secondary().equals(secondary) ->
                     s.inProgress()
                             ? Transition.of(state)
                             : Transition.of(
-                                    state.withPhase(running.with(new Syncing(secondary, true))),
-                                    new Sync(running.runRight(), secondary, command.address()));
+                                    state.withPhase(running.withRole(new Syncing(secondary, true))),
+                                    new Sync(running.replicaId(), secondary, command.address()));
             case Primary s when s.secondary().equals(secondary) ->
                     Transition.of(
                             state,
                             new NotifyEntity(
                                     new VmInput.SyncCompleted(
-                                            running.runRight(), secondary, List.of())));
+                                            running.replicaId(), secondary, List.of())));
             // A newer secondary implies that the current secondary has been abandoned.
             case Syncing s when secondary.epoch().isAfter(s.secondary().epoch()) ->
                     startGoingSolo(state, running, s.secondary(), 1);
             case Primary s when secondary.epoch().isAfter(s.secondary().epoch()) ->
                     startGoingSolo(state, running, s.secondary(), 1);
-            case Borrowing _, MigratingToLender _ ->
-                    ReplicaBorrowing.migrateToLender(state, running, command);
+            case BorrowingDisks _, MigratingToDiskLender _ ->
+                    ReplicaDiskBorrowing.migrateToDiskLender(state, running, command);
             case Syncing _, Primary _, Secondary _, GoingSolo _ -> Transition.of(state);
         };
     }
@@ -165,7 +165,7 @@ public final class ReplicaPairing {
                         state,
                         new NotifyEntity(
                                 new VmInput.SyncAdvanced(
-                                        running.runRight(),
+                                        running.replicaId(),
                                         progress.secondary(),
                                         progress.stage(),
                                         progress.percent())))
@@ -174,27 +174,27 @@ public final class ReplicaPairing {
 
     static Transition<ReplicaState, ReplicaCommand> onSyncCompleted(
             ReplicaState state, Running running, ReplicaInput.SyncCompleted event) {
-        if (running.role() instanceof MigratingToLender(var lender, _)
-                && lender.equals(event.secondary())) {
-            return ReplicaBorrowing.onGuestSent(state, running, lender);
+        if (running.role() instanceof MigratingToDiskLender(var diskLender, _)
+                && diskLender.equals(event.secondary())) {
+            return ReplicaDiskBorrowing.onGuestMigrated(state, running, diskLender);
         }
         return isSyncing(running, event.secondary())
                 ? Transition.of(
-                        state.withPhase(running.with(new Primary(event.secondary()))),
+                        state.withPhase(running.withRole(new Primary(event.secondary()))),
                         new NotifyEntity(
                                 new VmInput.SyncCompleted(
-                                        running.runRight(), event.secondary(), event.timings())))
+                                        running.replicaId(), event.secondary(), event.timings())))
                 : Transition.of(state);
     }
 
     static Transition<ReplicaState, ReplicaCommand> onSyncFailed(
             ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
         var secondary = failure.secondary();
-        if (running.role() instanceof MigratingToLender(var lender, var isSent)
-                && lender.equals(secondary)) {
-            return isSent
+        if (running.role() instanceof MigratingToDiskLender(var diskLender, var hasGuestMigrated)
+                && diskLender.equals(secondary)) {
+            return hasGuestMigrated
                     ? Transition.of(state)
-                    : ReplicaBorrowing.onMigrationFailed(state, running, failure);
+                    : ReplicaDiskBorrowing.onMigrationFailed(state, running, failure);
         }
         if (!isSyncing(running, secondary)) {
             return Transition.of(state);
@@ -203,18 +203,18 @@ public final class ReplicaPairing {
             // The problem is reported on every query until the entity sends GoSolo.
             return onProblem(
                     state,
-                    running.with(new Syncing(secondary, false)),
-                    new VmInput.PeerLost(running.runRight(), secondary, failure.reason()));
+                    running.withRole(new Syncing(secondary, false)),
+                    new VmInput.PeerLost(running.replicaId(), secondary, failure.reason()));
         }
         return Transition.of(
                 state.withPhase(withoutPeer(running)),
                 new NotifyEntity(
-                        new VmInput.SyncFailed(running.runRight(), secondary, failure.reason())));
+                        new VmInput.SyncFailed(running.replicaId(), secondary, failure.reason())));
     }
 
-    private static boolean isSyncing(Running running, RunRight secondary) {
+    private static boolean isSyncing(Running running, ReplicaId secondary) {
         return (running.role() instanceof Syncing s && s.secondary().equals(secondary))
-                || running.role().equals(new MigratingToLender(secondary, false));
+                || running.role().equals(new MigratingToDiskLender(secondary, false));
     }
 
     // ---- Leaving the pair
@@ -229,7 +229,7 @@ public final class ReplicaPairing {
                     case Primary s -> leavePeer(state, running, s.secondary(), loser);
                     case Secondary s when s.primary().equals(loser) ->
                             startGoingSolo(state, running, loser, 1);
-                    case Secondary _, Borrowing _, MigratingToLender _ ->
+                    case Secondary _, BorrowingDisks _, MigratingToDiskLender _ ->
                             Transition.<ReplicaState, ReplicaCommand>of(state);
                     case GoingSolo s when s.inProgress() ->
                             Transition.<ReplicaState, ReplicaCommand>of(state);
@@ -237,45 +237,45 @@ public final class ReplicaPairing {
                             killReplica(state, running);
                     case GoingSolo s -> startGoingSolo(state, running, s.loser(), s.attempts() + 1);
                 };
-        return advanceEpochFloor(state, loser, transition);
+        return raiseEpochFloor(state, loser, transition);
     }
 
     /** Leaves the peer, unless this is a delayed command that refers to an earlier peer. */
     private static Transition<ReplicaState, ReplicaCommand> leavePeer(
-            ReplicaState state, Running running, RunRight peer, RunRight loser) {
+            ReplicaState state, Running running, ReplicaId peer, ReplicaId loser) {
         return peer.epoch().isAfter(loser.epoch())
                 ? reportSoloDone(state, running, loser)
                 : startGoingSolo(state, running, peer, 1);
     }
 
     private static Transition<ReplicaState, ReplicaCommand> reportSoloDone(
-            ReplicaState state, Running running, RunRight loser) {
+            ReplicaState state, Running running, ReplicaId loser) {
         return Transition.of(
                 state,
-                new NotifyEntity(new VmInput.SoloDone(running.runRight(), loser, List.of())));
+                new NotifyEntity(new VmInput.SoloDone(running.replicaId(), loser, List.of())));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> startGoingSolo(
-            ReplicaState state, Running running, RunRight loser, int attempts) {
+            ReplicaState state, Running running, ReplicaId loser, int attempts) {
         return Transition.of(
-                state.withPhase(running.with(new GoingSolo(loser, attempts, true))),
-                new GoSolo(running.runRight(), loser));
+                state.withPhase(running.withRole(new GoingSolo(loser, attempts, true))),
+                new GoSolo(running.replicaId(), loser));
     }
 
     static Transition<ReplicaState, ReplicaCommand> killReplica(
             ReplicaState state, Running running) {
         return Transition.of(
-                state.withPhase(new Stopping(running.runRight(), true, true)),
-                new Terminate(running.runRight(), true));
+                state.withPhase(new Stopping(running.replicaId(), true, true)),
+                new Terminate(running.replicaId(), true));
     }
 
     /**
      * Raises the epoch floor to the loser's epoch, so that a delayed command cannot start a sync
      * with the loser.
      */
-    private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
+    private static Transition<ReplicaState, ReplicaCommand> raiseEpochFloor(
             ReplicaState oldState,
-            RunRight loser,
+            ReplicaId loser,
             Transition<ReplicaState, ReplicaCommand> transition) {
         if (!loser.epoch().isAfter(oldState.epochFloor())) {
             return transition;
@@ -293,7 +293,7 @@ public final class ReplicaPairing {
                         state.withPhase(withoutPeer(running)),
                         new NotifyEntity(
                                 new VmInput.SoloDone(
-                                        running.runRight(), event.loser(), event.timings())))
+                                        running.replicaId(), event.loser(), event.timings())))
                 : Transition.of(state);
     }
 
@@ -302,18 +302,18 @@ public final class ReplicaPairing {
         return running.role() instanceof GoingSolo(var loser, var attempts, _)
                         && loser.equals(failure.loser())
                 ? Transition.of(
-                        state.withPhase(running.with(new GoingSolo(loser, attempts, false))))
+                        state.withPhase(running.withRole(new GoingSolo(loser, attempts, false))))
                 : Transition.of(state);
     }
 
-    private static boolean isGoingSolo(Running running, RunRight loser) {
+    private static boolean isGoingSolo(Running running, ReplicaId loser) {
         return running.role() instanceof GoingSolo s && s.loser().equals(loser);
     }
 
     /** Returns the replica as standalone, and clears any problem that concerned the pair. */
     private static Running withoutPeer(Running running) {
-        return running.with(new Alone())
-                .with(running.problem().filter(report -> !isPairProblem(report)));
+        return running.withRole(new Alone())
+                .withProblem(running.problem().filter(report -> !isPairProblem(report)));
     }
 
     // ---- Problems
@@ -330,7 +330,7 @@ public final class ReplicaPairing {
         }
         if (!isPairProblem(report)) {
             return Transition.of(
-                    state.withPhase(running.with(Optional.of(report))), new NotifyEntity(report));
+                    state.withPhase(running.withProblem(Optional.of(report))), new NotifyEntity(report));
         }
         if (peerOf(running.role()).isEmpty()) {
             return Transition.of(state);
@@ -338,7 +338,7 @@ public final class ReplicaPairing {
         boolean hasNoGuestProblem =
                 running.problem().filter(existing -> !isPairProblem(existing)).isEmpty();
         return Transition.of(
-                state.withPhase(hasNoGuestProblem ? running.with(Optional.of(report)) : running),
+                state.withPhase(hasNoGuestProblem ? running.withProblem(Optional.of(report)) : running),
                 new NotifyEntity(report));
     }
 
@@ -347,14 +347,14 @@ public final class ReplicaPairing {
     }
 
     /** Returns the peer, or empty if the replica is alone or going solo. */
-    public static Optional<RunRight> peerOf(PairRole role) {
+    public static Optional<ReplicaId> peerOf(PairRole role) {
         return switch (role) {
             case Alone _, GoingSolo _ -> Optional.empty();
             case Syncing s -> Optional.of(s.secondary());
             case Primary s -> Optional.of(s.secondary());
             case Secondary s -> Optional.of(s.primary());
-            case Borrowing s -> Optional.of(s.mirror());
-            case MigratingToLender s -> Optional.of(s.lender());
+            case BorrowingDisks s -> Optional.of(s.mirror());
+            case MigratingToDiskLender s -> Optional.of(s.diskLender());
         };
     }
 }

@@ -4,13 +4,13 @@ import dev.belay.decision.VmAction.StopReplica;
 import dev.belay.decision.VmInput;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import java.util.Optional;
 
 /**
  * The state of a replica, which is one VM's process on one server. The VM's entity (the
- * cluster-wide actor that manages the VM) authorizes each start with a {@link RunRight}. Each run
+ * cluster-wide actor that manages the VM) authorizes each start with a {@link ReplicaId}. Each run
  * right has a higher epoch than the previous one.
  *
  * @param epochFloor a persisted limit: only higher epochs may start on this server
@@ -22,16 +22,16 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
         return new ReplicaState(vm, epochFloor, new Absent());
     }
 
-    ReplicaState withPhase(Phase next) {
-        return new ReplicaState(vm, epochFloor, next);
+    ReplicaState withPhase(Phase newPhase) {
+        return new ReplicaState(vm, epochFloor, newPhase);
     }
 
     ReplicaState withEpochFloorAtLeast(Epoch epoch) {
         return epoch.isAfter(epochFloor) ? new ReplicaState(vm, epoch, phase) : this;
     }
 
-    public boolean isRunning(RunRight runRight) {
-        return phase() instanceof Running running && running.runRight().equals(runRight);
+    public boolean isRunning(ReplicaId replicaId) {
+        return phase() instanceof Running running && running.replicaId().equals(replicaId);
     }
 
     /**
@@ -44,7 +44,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
                 ? ReplicaPairing.peerOf(running.role())
                         .map(peer ->
                                 new ActivePair(
-                                        running.runRight(),
+                                        running.replicaId(),
                                         peer,
                                         !(running.role() instanceof Secondary)))
                 : Optional.empty();
@@ -56,7 +56,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param isPrimary whether the local replica is the primary. A secondary learns that lockstep
      *     has begun only when it receives a message from its primary.
      */
-    public record ActivePair(RunRight local, RunRight peer, boolean isPrimary) {}
+    public record ActivePair(ReplicaId local, ReplicaId peer, boolean isPrimary) {}
 
     public sealed interface Phase {}
 
@@ -68,7 +68,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      *
      * @param pendingStop a stop command that arrived during the start
      */
-    public record Starting(RunRight runRight, Optional<StopReplica> pendingStop) implements Phase {}
+    public record Starting(ReplicaId replicaId, Optional<StopReplica> pendingStop) implements Phase {}
 
     /**
      * The replica is running.
@@ -76,18 +76,18 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param problem a problem that is reported again whenever the entity asks
      */
     public record Running(
-            RunRight runRight, String detail, Optional<VmInput> problem, PairRole role)
+            ReplicaId replicaId, String detail, Optional<VmInput> problem, PairRole role)
             implements Phase {
-        public Running(RunRight runRight, String detail, Optional<VmInput> problem) {
-            this(runRight, detail, problem, new Alone());
+        public Running(ReplicaId replicaId, String detail, Optional<VmInput> problem) {
+            this(replicaId, detail, problem, new Alone());
         }
 
-        Running with(PairRole next) {
-            return new Running(runRight, detail, problem, next);
+        Running withRole(PairRole newRole) {
+            return new Running(replicaId, detail, problem, newRole);
         }
 
-        Running with(Optional<VmInput> newProblem) {
-            return new Running(runRight, detail, newProblem, role);
+        Running withProblem(Optional<VmInput> newProblem) {
+            return new Running(replicaId, detail, newProblem, role);
         }
     }
 
@@ -102,10 +102,10 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param inProgress false if the sync failed without a rollback, or was discovered at node
      *     startup. In those cases, the sync's status must be queried from the hypervisor.
      */
-    public record Syncing(RunRight secondary, boolean inProgress) implements PairRole {}
+    public record Syncing(ReplicaId secondary, boolean inProgress) implements PairRole {}
 
     /** The replica serves clients and has a synced secondary. */
-    public record Primary(RunRight secondary) implements PairRole {}
+    public record Primary(ReplicaId secondary) implements PairRole {}
 
     /**
      * The replica waits for its primary or is in sync with it. Its output never reaches clients.
@@ -113,7 +113,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param address where it listens for the primary, or empty if the node process has restarted
      *     since
      */
-    public record Secondary(RunRight primary, Optional<PairAddress> address) implements PairRole {}
+    public record Secondary(ReplicaId primary, Optional<PairAddress> address) implements PairRole {}
 
     /**
      * The pair has split, and this replica is switching to standalone operation.
@@ -122,7 +122,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param inProgress false if the switch was not possible yet, in which case the next command
      *     retries it
      */
-    public record GoingSolo(RunRight loser, int attempts, boolean inProgress) implements PairRole {}
+    public record GoingSolo(ReplicaId loser, int attempts, boolean inProgress) implements PairRole {}
 
     /**
      * The guest uses (borrows) the mirror's disks because the local disks are outdated.
@@ -131,23 +131,23 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param inProgress whether the switch is under way. After a failure, the next command retries
      *     it.
      */
-    public record Borrowing(RunRight mirror, int attempts, boolean inProgress)
+    public record BorrowingDisks(ReplicaId mirror, int attempts, boolean inProgress)
             implements PairRole {}
 
     /**
      * The guest is migrating to the mirror whose disks it borrows (the lender).
      *
-     * @param sent whether the lender has received the complete guest. If so, the guest must never
+     * @param guestTransferred whether the lender has received the complete guest. If so, the guest must never
      *     resume on this server.
      */
-    public record MigratingToLender(RunRight lender, boolean sent) implements PairRole {}
+    public record MigratingToDiskLender(ReplicaId diskLender, boolean guestTransferred) implements PairRole {}
 
     /**
      * The hypervisor is stopping the replica.
      *
      * @param inProgress false if the stop failed, in which case the next command retries it
      */
-    public record Stopping(RunRight runRight, boolean kill, boolean inProgress) implements Phase {}
+    public record Stopping(ReplicaId replicaId, boolean kill, boolean inProgress) implements Phase {}
 
     /**
      * A failed start may have left processes running. They are terminated before the failure is
@@ -156,9 +156,9 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
      * @param inProgress false if the cleanup failed, in which case the next command retries it
      */
     public record CleaningUp(
-            RunRight runRight, VmInput.ReplicaStartFailed report, boolean inProgress)
+            ReplicaId replicaId, VmInput.ReplicaStartFailed report, boolean inProgress)
             implements Phase {}
 
     /** The replica has terminated. The report is sent again whenever the entity asks. */
-    public record Terminated(RunRight runRight, VmInput report) implements Phase {}
+    public record Terminated(ReplicaId replicaId, VmInput report) implements Phase {}
 }

@@ -17,7 +17,7 @@ import dev.belay.decision.replica.ReplicaState.Running;
 import dev.belay.decision.replica.ReplicaState.Starting;
 import dev.belay.decision.replica.ReplicaState.Stopping;
 import dev.belay.decision.replica.ReplicaState.Terminated;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -26,7 +26,7 @@ import java.util.function.Function;
 /**
  * The pure state machine for a replica, which is one VM's process on one server. It executes the
  * commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a {@link
- * RunRight} with a higher epoch than the previous start.
+ * ReplicaId} with a higher epoch than the previous start.
  *
  * <pre>
  *                     +-- StartFailed --> CleaningUp --StopCompleted--+
@@ -53,71 +53,71 @@ public final class ReplicaStateMachine {
             case ReplicaInput.CommandReceived(var command) -> onCommand(state, context, command);
             case ReplicaInput.Discovered discovered -> onDiscovered(state, discovered);
             case ReplicaInput.Started started -> onStarted(state, started);
-            case ReplicaInput.StartedAndExited(var runRight, var detail) ->
-                    isStarting(state, runRight)
-                            ? onExited(state, runRight, Cause.DIED, detail)
+            case ReplicaInput.StartedAndExited(var replicaId, var detail) ->
+                    isStarting(state, replicaId)
+                            ? onExited(state, replicaId, Cause.DIED, detail)
                             : Transition.of(state);
             case ReplicaInput.StartFailed failure ->
-                    isStarting(state, failure.runRight())
+                    isStarting(state, failure.replicaId())
                             ? cleanUp(state, failure)
                             : ifRunning(
                                     state,
-                                    failure.runRight(),
+                                    failure.replicaId(),
                                     running ->
-                                            ReplicaBorrowing.onLenderPrepareFailed(
+                                            ReplicaDiskBorrowing.onDiskLenderPrepareFailed(
                                                     state, running, failure));
-            case ReplicaInput.StopCompleted(var runRight, var killReason) ->
-                    onStopCompleted(state, runRight, killReason);
-            case ReplicaInput.StopFailed(var runRight, _) -> onStopFailed(state, runRight);
-            case ReplicaInput.Exited(var runRight, var cause, var detail) ->
-                    state.phase() instanceof Running running && running.runRight().equals(runRight)
-                            ? onExited(state, runRight, cause, detail)
+            case ReplicaInput.StopCompleted(var replicaId, var killReason) ->
+                    onStopCompleted(state, replicaId, killReason);
+            case ReplicaInput.StopFailed(var replicaId, _) -> onStopFailed(state, replicaId);
+            case ReplicaInput.Exited(var replicaId, var cause, var detail) ->
+                    state.phase() instanceof Running running && running.replicaId().equals(replicaId)
+                            ? onExited(state, replicaId, cause, detail)
                             : Transition.of(state);
-            case ReplicaInput.ProblemDetected(var runRight, var report) ->
+            case ReplicaInput.ProblemDetected(var replicaId, var report) ->
                     ifRunning(
                             state,
-                            runRight,
+                            replicaId,
                             running -> ReplicaPairing.onProblem(state, running, report));
             case ReplicaInput.SecondaryPrepared prepared -> onPrepared(state, prepared);
             case ReplicaInput.SecondaryInSync event ->
                     ifRunning(
                             state,
-                            event.runRight(),
+                            event.replicaId(),
                             running -> ReplicaPairing.onSecondaryInSync(state, running, event));
             case ReplicaInput.SyncProgressed event ->
                     ifRunning(
                             state,
-                            event.runRight(),
+                            event.replicaId(),
                             running -> ReplicaPairing.onSyncProgressed(state, running, event));
             case ReplicaInput.SyncCompleted event ->
                     ifRunning(
                             state,
-                            event.runRight(),
+                            event.replicaId(),
                             running -> ReplicaPairing.onSyncCompleted(state, running, event));
             case ReplicaInput.SyncFailed failure ->
                     ifRunning(
                             state,
-                            failure.runRight(),
+                            failure.replicaId(),
                             running -> ReplicaPairing.onSyncFailed(state, running, failure));
-            case ReplicaInput.DisksBorrowed(var runRight, var mirror) ->
+            case ReplicaInput.DisksBorrowed(var replicaId, var mirror) ->
                     ifRunning(
                             state,
-                            runRight,
-                            running -> ReplicaBorrowing.onDisksBorrowed(state, running, mirror));
-            case ReplicaInput.BorrowFailed(var runRight, var mirror, _) ->
+                            replicaId,
+                            running -> ReplicaDiskBorrowing.onDisksBorrowed(state, running, mirror));
+            case ReplicaInput.DiskBorrowingFailed(var replicaId, var mirror, _) ->
                     ifRunning(
                             state,
-                            runRight,
-                            running -> ReplicaBorrowing.onBorrowFailed(state, running, mirror));
+                            replicaId,
+                            running -> ReplicaDiskBorrowing.onDiskBorrowingFailed(state, running, mirror));
             case ReplicaInput.WentSolo event ->
                     ifRunning(
                             state,
-                            event.runRight(),
+                            event.replicaId(),
                             running -> ReplicaPairing.onWentSolo(state, running, event));
             case ReplicaInput.GoSoloFailed failure ->
                     ifRunning(
                             state,
-                            failure.runRight(),
+                            failure.replicaId(),
                             running -> ReplicaPairing.onGoSoloFailed(state, running, failure));
         };
     }
@@ -125,10 +125,10 @@ public final class ReplicaStateMachine {
     /** Commands are idempotent, because the entity resends each command until it gets a reply. */
     private static Transition<ReplicaState, ReplicaCommand> onCommand(
             ReplicaState state, ReplicaContext context, VmAction.ReplicaCommand command) {
-        var runRight = command.runRight();
+        var replicaId = command.replicaId();
         return switch (command) {
             case VmAction.StartReplica(_, var spec, var diskHistory) ->
-                    start(state, context, runRight, new Launch(runRight, spec, diskHistory));
+                    start(state, context, replicaId, new Launch(replicaId, spec, diskHistory));
             case VmAction.PrepareSecondary(
                             _,
                             var primary,
@@ -138,67 +138,67 @@ public final class ReplicaStateMachine {
                     start(
                             state,
                             context,
-                            runRight,
-                            new Prepare(runRight, primary, purpose, spec, diskHistory));
+                            replicaId,
+                            new Prepare(replicaId, primary, purpose, spec, diskHistory));
             case VmAction.StopReplica stop -> stop(state, stop);
             case VmAction.CheckRunning _ ->
-                    onStatusQuery(state, context, runRight, Optional.empty());
+                    onStatusQuery(state, context, replicaId, Optional.empty());
             case VmAction.CheckRunningInLockstep(_, var peer) ->
-                    onStatusQuery(state, context, runRight, Optional.of(peer));
+                    onStatusQuery(state, context, replicaId, Optional.of(peer));
             case VmAction.CheckDiskJob(var job) ->
                     Transition.of(state, new ReplicaCommand.CheckJob(job));
             case VmAction.CheckGuestHealth _ ->
                     ifRunning(
                             state,
-                            runRight,
+                            replicaId,
                             _ ->
                                     Transition.of(
                                             state,
                                             new NotifyEntity(
                                                     new VmInput.GuestHealthReported(
-                                                            runRight, context.problem()))));
+                                                            replicaId, context.guestProblem()))));
             case VmAction.AwaitSync await ->
                     ifRunning(
                             state,
-                            runRight,
+                            replicaId,
                             running -> ReplicaPairing.awaitSync(state, running, await));
             case VmAction.StartSync sync ->
                     ifRunning(
-                            state, runRight, running -> ReplicaPairing.sync(state, running, sync));
+                            state, replicaId, running -> ReplicaPairing.sync(state, running, sync));
             case VmAction.GoSolo solo ->
                     ifRunning(
                             state,
-                            runRight,
+                            replicaId,
                             running -> ReplicaPairing.goSolo(state, running, solo));
             case VmAction.BorrowDisks(_, var mirror) ->
                     ifRunning(
                             state,
-                            runRight,
-                            running -> ReplicaBorrowing.borrow(state, running, mirror));
+                            replicaId,
+                            running -> ReplicaDiskBorrowing.borrowDisks(state, running, mirror));
             case VmAction.GrowDisks(_, var disks) ->
                     ifRunning(
                             state,
-                            runRight,
+                            replicaId,
                             running ->
                                     running.role() instanceof ReplicaState.Alone
                                             ? Transition.of(
                                                     state,
-                                                    new ReplicaCommand.GrowDisks(runRight, disks))
+                                                    new ReplicaCommand.GrowDisks(replicaId, disks))
                                             : Transition.of(state));
             case VmAction.SetIsos(_, var drives) ->
                     ifRunning(
                             state,
-                            runRight,
+                            replicaId,
                             _ ->
                                     Transition.of(
                                             state,
-                                            new ReplicaCommand.InsertIsos(runRight, drives)));
+                                            new ReplicaCommand.InsertIsos(replicaId, drives)));
             // No state check is needed here. The hypervisor checks for lockstep, and the entity
             // receives HandOver in any case.
             case VmAction.ForceCheckpoint(_, var secondary, var userRequested) ->
                     Transition.of(
                             state,
-                            new ReplicaCommand.TakeCheckpoint(runRight, secondary, userRequested));
+                            new ReplicaCommand.TakeCheckpoint(replicaId, secondary, userRequested));
         };
     }
 
@@ -208,9 +208,9 @@ public final class ReplicaStateMachine {
      */
     private static Transition<ReplicaState, ReplicaCommand> ifRunning(
             ReplicaState state,
-            RunRight runRight,
+            ReplicaId replicaId,
             Function<Running, Transition<ReplicaState, ReplicaCommand>> handler) {
-        return state.phase() instanceof Running running && running.runRight().equals(runRight)
+        return state.phase() instanceof Running running && running.replicaId().equals(replicaId)
                 ? handler.apply(running)
                 : Transition.of(state);
     }
@@ -220,103 +220,103 @@ public final class ReplicaStateMachine {
     private static Transition<ReplicaState, ReplicaCommand> start(
             ReplicaState state,
             ReplicaContext context,
-            RunRight runRight,
+            ReplicaId replicaId,
             ReplicaCommand startCommand) {
         return switch (state.phase()) {
-            case Running s
-                    when s.runRight().equals(runRight) && startCommand instanceof Prepare command ->
-                    ReplicaPairing.prepare(state, s, command);
-            case Running s when s.runRight().equals(runRight) ->
+            case Running phase
+                    when phase.replicaId().equals(replicaId) && startCommand instanceof Prepare command ->
+                    ReplicaPairing.onRepeatedPrepare(state, phase, command);
+            case Running phase when phase.replicaId().equals(replicaId) ->
                     Transition.of(
                             state,
                             new NotifyEntity(
-                                    new VmInput.ReplicaStarted(runRight, s.detail(), List.of())));
-            case CleaningUp s when s.runRight().equals(runRight) -> retryCleanup(state, s);
-            case Terminated s when s.runRight().equals(runRight) ->
-                    Transition.of(state, new NotifyEntity(s.report()));
+                                    new VmInput.ReplicaStarted(replicaId, phase.detail(), List.of())));
+            case CleaningUp phase when phase.replicaId().equals(replicaId) -> retryCleanup(state, phase);
+            case Terminated phase when phase.replicaId().equals(replicaId) ->
+                    Transition.of(state, new NotifyEntity(phase.report()));
             // Send ReplicaGone only in these two phases, because they have no process left. A QEMU
             // process that is being killed still counts as running.
-            case Absent _, Terminated _ when !runRight.epoch().isAfter(state.epochFloor()) ->
+            case Absent _, Terminated _ when !replicaId.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(
                             state,
                             new NotifyEntity(
                                     new ReplicaGone(
-                                            runRight,
+                                            replicaId,
                                             Cause.STOPPED,
                                             "this epoch was already started and stopped on this server")));
-            case Stopping s
-                    when !s.inProgress() && !runRight.epoch().isAfter(s.runRight().epoch()) ->
-                    retryStop(state, s);
+            case Stopping phase
+                    when !phase.inProgress() && !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
+                    retryStop(state, phase);
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _
-                    when !runRight.epoch().isAfter(state.epochFloor()) ->
+                    when !replicaId.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(state);
             // Only one operation runs at a time. The entity resends its command until it gets a
             // reply.
             case Starting _ -> Transition.of(state);
-            case Stopping s when s.inProgress() -> Transition.of(state);
-            case CleaningUp s when s.inProgress() -> Transition.of(state);
+            case Stopping phase when phase.inProgress() -> Transition.of(state);
+            case CleaningUp phase when phase.inProgress() -> Transition.of(state);
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _ ->
-                    launch(state, context, runRight, startCommand);
+                    launch(state, context, replicaId, startCommand);
         };
     }
 
     private static Transition<ReplicaState, ReplicaCommand> launch(
             ReplicaState state,
             ReplicaContext context,
-            RunRight runRight,
+            ReplicaId replicaId,
             ReplicaCommand startCommand) {
         if (!context.hasValidLease()) {
-            var next = state.withEpochFloorAtLeast(runRight.epoch());
+            var next = state.withEpochFloorAtLeast(replicaId.epoch());
             var failure =
                     new VmInput.ReplicaStartFailed(
-                            runRight,
+                            replicaId,
                             "the server has no valid lease for its incarnation",
                             true,
                             true);
             return next.phase() instanceof Absent || next.phase() instanceof Terminated
                     ? Transition.of(
-                            next.withPhase(new Terminated(runRight, failure)),
+                            next.withPhase(new Terminated(replicaId, failure)),
                             new PersistEpochFloor(next.epochFloor()),
                             new NotifyEntity(failure))
                     : Transition.of(
-                            next.withPhase(new CleaningUp(runRight, failure, true)),
+                            next.withPhase(new CleaningUp(replicaId, failure, true)),
                             new PersistEpochFloor(next.epochFloor()),
-                            new Terminate(runRight, true));
+                            new Terminate(replicaId, true));
         }
-        var next = state.withEpochFloorAtLeast(runRight.epoch());
+        var next = state.withEpochFloorAtLeast(replicaId.epoch());
         return Transition.of(
-                next.withPhase(new Starting(runRight, Optional.empty())),
+                next.withPhase(new Starting(replicaId, Optional.empty())),
                 new PersistEpochFloor(next.epochFloor()),
                 startCommand);
     }
 
-    private static boolean isStarting(ReplicaState state, RunRight runRight) {
-        return state.phase() instanceof Starting s && s.runRight().equals(runRight);
+    private static boolean isStarting(ReplicaState state, ReplicaId replicaId) {
+        return state.phase() instanceof Starting phase && phase.replicaId().equals(replicaId);
     }
 
     private static Transition<ReplicaState, ReplicaCommand> onStarted(
             ReplicaState state, ReplicaInput.Started started) {
-        var runRight = started.runRight();
-        if (!isStarting(state, runRight)) {
+        var replicaId = started.replicaId();
+        if (!isStarting(state, replicaId)) {
             return Transition.of(state);
         }
         var timing = new Timing("started storage daemon, watchdog and QEMU", started.durationMs());
         return applyPendingStop(
                 state,
                 Transition.of(
-                        state.withPhase(new Running(runRight, started.detail(), Optional.empty())),
+                        state.withPhase(new Running(replicaId, started.detail(), Optional.empty())),
                         new NotifyEntity(
                                 new VmInput.ReplicaStarted(
-                                        runRight, started.detail(), List.of(timing)))));
+                                        replicaId, started.detail(), List.of(timing)))));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> onPrepared(
             ReplicaState state, ReplicaInput.SecondaryPrepared prepared) {
-        var runRight = prepared.runRight();
-        if (!isStarting(state, runRight)) {
+        var replicaId = prepared.replicaId();
+        if (!isStarting(state, replicaId)) {
             return ifRunning(
                     state,
-                    runRight,
+                    replicaId,
                     running -> ReplicaPairing.onPrepared(state, running, prepared));
         }
         return applyPendingStop(
@@ -324,23 +324,23 @@ public final class ReplicaStateMachine {
                 Transition.of(
                         state.withPhase(
                                 new Running(
-                                        runRight,
+                                        replicaId,
                                         "waiting for " + prepared.primary(),
                                         Optional.empty(),
                                         new ReplicaState.Secondary(
                                                 prepared.primary(),
                                                 Optional.of(prepared.address())))),
                         new NotifyEntity(
-                                new VmInput.SecondaryReady(runRight, prepared.address()))));
+                                new VmInput.SecondaryReady(replicaId, prepared.address()))));
     }
 
     /** Applies a stop command that arrived while the replica was starting. */
     private static Transition<ReplicaState, ReplicaCommand> applyPendingStop(
             ReplicaState oldState, Transition<ReplicaState, ReplicaCommand> transition) {
-        if (!(oldState.phase() instanceof Starting(_, var stop)) || stop.isEmpty()) {
+        if (!(oldState.phase() instanceof Starting(_, var pendingStop)) || pendingStop.isEmpty()) {
             return transition;
         }
-        var stopTransition = stop(transition.state(), stop.get());
+        var stopTransition = stop(transition.state(), pendingStop.get());
         var commands = new ArrayList<>(transition.commands());
         commands.addAll(stopTransition.commands());
         return new Transition<>(stopTransition.state(), commands);
@@ -352,13 +352,13 @@ public final class ReplicaStateMachine {
      */
     private static Transition<ReplicaState, ReplicaCommand> cleanUp(
             ReplicaState state, ReplicaInput.StartFailed failure) {
-        var runRight = failure.runRight();
+        var replicaId = failure.replicaId();
         var report =
                 new VmInput.ReplicaStartFailed(
-                        runRight, failure.reason(), failure.retryElsewhere(), failure.neverRan());
+                        replicaId, failure.reason(), failure.retryElsewhere(), failure.neverRan());
         return Transition.of(
-                state.withPhase(new CleaningUp(runRight, report, true)),
-                new Terminate(runRight, true));
+                state.withPhase(new CleaningUp(replicaId, report, true)),
+                new Terminate(replicaId, true));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> retryCleanup(
@@ -366,47 +366,47 @@ public final class ReplicaStateMachine {
         return phase.inProgress()
                 ? Transition.of(state)
                 : Transition.of(
-                        state.withPhase(new CleaningUp(phase.runRight(), phase.report(), true)),
-                        new Terminate(phase.runRight(), true));
+                        state.withPhase(new CleaningUp(phase.replicaId(), phase.report(), true)),
+                        new Terminate(phase.replicaId(), true));
     }
 
     // ---- stop
 
     private static Transition<ReplicaState, ReplicaCommand> stop(
             ReplicaState state, VmAction.StopReplica command) {
-        var runRight = command.runRight();
+        var replicaId = command.replicaId();
         return switch (state.phase()) {
-            case Starting s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
+            case Starting phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     advanceEpochFloor(
                             state,
-                            runRight,
-                            state.withPhase(new Starting(s.runRight(), Optional.of(command))),
-                            new ReplicaCommand.CancelCopy(s.runRight()));
+                            replicaId,
+                            state.withPhase(new Starting(phase.replicaId(), Optional.of(command))),
+                            new ReplicaCommand.CancelCopy(phase.replicaId()));
             // A newer replica is starting, and its start terminates all older replicas.
             case Starting _ -> Transition.of(state);
-            case CleaningUp s when !runRight.epoch().isAfter(s.runRight().epoch()) ->
-                    retryCleanup(state, s);
-            case CleaningUp s when s.inProgress() -> advanceEpochFloor(state, runRight, state);
-            case Stopping s when s.inProgress() && (s.kill() || !command.kill()) ->
-                    advanceEpochFloor(state, runRight, state);
-            case Running s when s.runRight().epoch().isAfter(runRight.epoch()) ->
-                    Transition.of(state, new Terminate(runRight, command.kill()));
-            case Stopping s when s.runRight().epoch().isAfter(runRight.epoch()) ->
-                    Transition.of(state, new Terminate(runRight, command.kill()));
+            case CleaningUp phase when !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
+                    retryCleanup(state, phase);
+            case CleaningUp phase when phase.inProgress() -> advanceEpochFloor(state, replicaId, state);
+            case Stopping phase when phase.inProgress() && (phase.kill() || !command.kill()) ->
+                    advanceEpochFloor(state, replicaId, state);
+            case Running phase when phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
+                    Transition.of(state, new Terminate(replicaId, command.kill()));
+            case Stopping phase when phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
+                    Transition.of(state, new Terminate(replicaId, command.kill()));
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _ ->
                     advanceEpochFloor(
                             state,
-                            runRight,
-                            state.withPhase(new Stopping(runRight, command.kill(), true)),
-                            new Terminate(runRight, command.kill()));
+                            replicaId,
+                            state.withPhase(new Stopping(replicaId, command.kill(), true)),
+                            new Terminate(replicaId, command.kill()));
         };
     }
 
     private static Transition<ReplicaState, ReplicaCommand> retryStop(
             ReplicaState state, Stopping phase) {
         return Transition.of(
-                state.withPhase(new Stopping(phase.runRight(), true, true)),
-                new Terminate(phase.runRight(), true));
+                state.withPhase(new Stopping(phase.replicaId(), true, true)),
+                new Terminate(phase.replicaId(), true));
     }
 
     /**
@@ -415,10 +415,10 @@ public final class ReplicaStateMachine {
      */
     private static Transition<ReplicaState, ReplicaCommand> advanceEpochFloor(
             ReplicaState oldState,
-            RunRight runRight,
+            ReplicaId replicaId,
             ReplicaState newState,
             ReplicaCommand... commands) {
-        var next = newState.withEpochFloorAtLeast(runRight.epoch());
+        var next = newState.withEpochFloorAtLeast(replicaId.epoch());
         if (next.epochFloor().equals(oldState.epochFloor())) {
             return new Transition<>(next, List.of(commands));
         }
@@ -429,12 +429,12 @@ public final class ReplicaStateMachine {
     }
 
     private static Transition<ReplicaState, ReplicaCommand> onStopCompleted(
-            ReplicaState state, RunRight runRight, Optional<String> killReason) {
+            ReplicaState state, ReplicaId replicaId, Optional<String> killReason) {
         return switch (state.phase()) {
-            case Stopping s when !s.runRight().epoch().isAfter(runRight.epoch()) -> {
+            case Stopping phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) -> {
                 var report =
                         new ReplicaGone(
-                                s.runRight(),
+                                phase.replicaId(),
                                 Cause.STOPPED,
                                 killReason.orElse("stopped on request"));
                 var commands = new ArrayList<ReplicaCommand>();
@@ -442,40 +442,40 @@ public final class ReplicaStateMachine {
                         commands.add(
                                 new NotifyEntity(
                                         new VmInput.GuestHealthReported(
-                                                s.runRight(), killReason))));
+                                                phase.replicaId(), killReason))));
                 commands.add(new NotifyEntity(report));
                 yield new Transition<>(
-                        state.withPhase(new Terminated(s.runRight(), report)), commands);
+                        state.withPhase(new Terminated(phase.replicaId(), report)), commands);
             }
-            case CleaningUp s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
+            case CleaningUp phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(
-                            state.withPhase(new Terminated(s.runRight(), s.report())),
-                            new NotifyEntity(s.report()));
+                            state.withPhase(new Terminated(phase.replicaId(), phase.report())),
+                            new NotifyEntity(phase.report()));
             // The completed stop does not cover a replica that was started after it.
-            case Starting s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
+            case Starting phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(state);
-            case Running s when !s.runRight().epoch().isAfter(runRight.epoch()) ->
+            case Running phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(state);
             // The stop was for an epoch older than the current one.
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _
-                    when !runRight.epoch().isAfter(state.epochFloor()) ->
+                    when !replicaId.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(
                             state,
                             new NotifyEntity(
                                     new ReplicaGone(
-                                            runRight, Cause.STOPPED, "stopped on request")));
+                                            replicaId, Cause.STOPPED, "stopped on request")));
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
                     Transition.of(state);
         };
     }
 
     private static Transition<ReplicaState, ReplicaCommand> onStopFailed(
-            ReplicaState state, RunRight runRight) {
+            ReplicaState state, ReplicaId replicaId) {
         return switch (state.phase()) {
-            case Stopping s when s.runRight().equals(runRight) ->
-                    Transition.of(state.withPhase(new Stopping(runRight, s.kill(), false)));
-            case CleaningUp s when s.runRight().equals(runRight) ->
-                    Transition.of(state.withPhase(new CleaningUp(runRight, s.report(), false)));
+            case Stopping phase when phase.replicaId().equals(replicaId) ->
+                    Transition.of(state.withPhase(new Stopping(replicaId, phase.kill(), false)));
+            case CleaningUp phase when phase.replicaId().equals(replicaId) ->
+                    Transition.of(state.withPhase(new CleaningUp(replicaId, phase.report(), false)));
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
                     Transition.of(state);
         };
@@ -492,33 +492,33 @@ public final class ReplicaStateMachine {
     private static Transition<ReplicaState, ReplicaCommand> onStatusQuery(
             ReplicaState state,
             ReplicaContext context,
-            RunRight runRight,
-            Optional<RunRight> lockstepPeer) {
+            ReplicaId replicaId,
+            Optional<ReplicaId> lockstepPeer) {
         return switch (state.phase()) {
-            case Running s when s.runRight().equals(runRight) && context.isRunning() ->
-                    reportRunningStatus(state, s, context, lockstepPeer);
+            case Running phase when phase.replicaId().equals(replicaId) && context.isProcessRunning() ->
+                    reportRunningStatus(state, phase, context, lockstepPeer);
             // The exit notification may have been missed, for example while reattaching after a
             // node restart.
-            case Running s when s.runRight().equals(runRight) ->
-                    onExited(state, runRight, Cause.DIED, "exit status unknown");
-            case Starting s when s.runRight().equals(runRight) -> Transition.of(state);
-            case Stopping s when !runRight.epoch().isAfter(s.runRight().epoch()) ->
-                    s.inProgress() ? Transition.of(state) : retryStop(state, s);
-            case CleaningUp s when !runRight.epoch().isAfter(s.runRight().epoch()) ->
-                    retryCleanup(state, s);
-            case Terminated s when s.runRight().equals(runRight) ->
-                    Transition.of(state, new NotifyEntity(s.report()));
+            case Running phase when phase.replicaId().equals(replicaId) ->
+                    onExited(state, replicaId, Cause.DIED, "exit status unknown");
+            case Starting phase when phase.replicaId().equals(replicaId) -> Transition.of(state);
+            case Stopping phase when !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
+                    phase.inProgress() ? Transition.of(state) : retryStop(state, phase);
+            case CleaningUp phase when !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
+                    retryCleanup(state, phase);
+            case Terminated phase when phase.replicaId().equals(replicaId) ->
+                    Transition.of(state, new NotifyEntity(phase.report()));
             // The newer epoch's start may still be stopping the older replica.
-            case Starting s when s.runRight().epoch().isAfter(runRight.epoch()) ->
+            case Starting phase when phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(state);
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->
                     advanceEpochFloor(
                             state,
-                            runRight,
+                            replicaId,
                             state,
                             new NotifyEntity(
                                     new ReplicaGone(
-                                            runRight,
+                                            replicaId,
                                             Cause.DIED,
                                             "process not found on the server")));
         };
@@ -528,43 +528,43 @@ public final class ReplicaStateMachine {
             ReplicaState state,
             Running running,
             ReplicaContext context,
-            Optional<RunRight> lockstepPeer) {
+            Optional<ReplicaId> lockstepPeer) {
         var commands = new ArrayList<ReplicaCommand>();
         lockstepPeer
                 .filter(peer -> ReplicaPairing.peerOf(running.role()).equals(Optional.of(peer)))
                 .ifPresent(peer ->
-                        commands.add(new ReplicaCommand.RecordLockstep(running.runRight(), peer)));
+                        commands.add(new ReplicaCommand.RecordLockstep(running.replicaId(), peer)));
         running.problem().ifPresent(report -> commands.add(new NotifyEntity(report)));
-        context.problem()
+        context.guestProblem()
                 .ifPresent(_ ->
                         commands.add(
                                 new NotifyEntity(
                                         new VmInput.GuestHealthReported(
-                                                running.runRight(), context.problem()))));
+                                                running.replicaId(), context.guestProblem()))));
         return new Transition<>(state, commands);
     }
 
     private static Transition<ReplicaState, ReplicaCommand> onDiscovered(
             ReplicaState state, ReplicaInput.Discovered discovered) {
-        var runRight = discovered.runRight();
+        var replicaId = discovered.replicaId();
         return switch (state.phase()) {
             case Absent _ -> reattach(state, discovered);
-            case Terminated s when runRight.epoch().isAfter(s.runRight().epoch()) ->
+            case Terminated phase when replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
                     reattach(state, discovered);
-            case Running s
-                    when discovered.running() && runRight.epoch().isAfter(s.runRight().epoch()) -> {
+            case Running phase
+                    when discovered.running() && replicaId.epoch().isAfter(phase.replicaId().epoch()) -> {
                 var transition = reattach(state, discovered);
                 var commands = new ArrayList<>(transition.commands());
-                commands.add(new Terminate(s.runRight(), true));
+                commands.add(new Terminate(phase.replicaId(), true));
                 yield new Transition<>(transition.state(), commands);
             }
-            case Running s
-                    when discovered.running() && s.runRight().epoch().isAfter(runRight.epoch()) ->
-                    Transition.of(state, new Terminate(runRight, true));
+            case Running phase
+                    when discovered.running() && phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
+                    Transition.of(state, new Terminate(replicaId, true));
             case Terminated _ when discovered.running() ->
                     Transition.of(
-                            state.withPhase(new Stopping(runRight, true, true)),
-                            new Terminate(runRight, true));
+                            state.withPhase(new Stopping(replicaId, true, true)),
+                            new Terminate(replicaId, true));
             case Running _, Terminated _, Starting _, Stopping _, CleaningUp _ ->
                     Transition.of(state);
         };
@@ -572,26 +572,26 @@ public final class ReplicaStateMachine {
 
     private static Transition<ReplicaState, ReplicaCommand> reattach(
             ReplicaState state, ReplicaInput.Discovered discovered) {
-        var runRight = discovered.runRight();
+        var replicaId = discovered.replicaId();
         return discovered.running()
                 ? Transition.of(
                         state.withPhase(
                                 new Running(
-                                        runRight,
+                                        replicaId,
                                         discovered.detail(),
                                         Optional.empty(),
                                         discovered.role())),
-                        new NotifyEntity(new VmInput.ReplicaSeen(runRight)))
-                : onExited(state, runRight, Cause.DIED, discovered.detail());
+                        new NotifyEntity(new VmInput.ReplicaSeen(replicaId)))
+                : onExited(state, replicaId, Cause.DIED, discovered.detail());
     }
 
     private static Transition<ReplicaState, ReplicaCommand> onExited(
-            ReplicaState state, RunRight runRight, Cause cause, String detail) {
-        var report = new ReplicaGone(runRight, cause, detail);
+            ReplicaState state, ReplicaId replicaId, Cause cause, String detail) {
+        var report = new ReplicaGone(replicaId, cause, detail);
         return advanceEpochFloor(
                 state,
-                runRight,
-                state.withPhase(new Terminated(runRight, report)),
+                replicaId,
+                state.withPhase(new Terminated(replicaId, report)),
                 new NotifyEntity(report));
     }
 }

@@ -28,7 +28,7 @@ public record ComponentStateMachine(
     static final int MISSED_POLLS_THRESHOLD = 4;
 
     /** Keeps a single wrong temperature reading from counting as overheating. */
-    static final int HOT_POLLS_THRESHOLD = 3;
+    static final int OVERHEATED_POLLS_THRESHOLD = 3;
 
     public ComponentStateMachine {
         trackedComponents = List.copyOf(trackedComponents);
@@ -54,37 +54,37 @@ public record ComponentStateMachine(
             if (reading.health() == Health.UNKNOWN && reported.isUnhealthy()) {
                 return this;
             }
-            int change = reading.health().compareTo(reported.health());
-            if (change > 0) {
-                return worsePolls + 1 < requiredBadPolls(reading)
+            int severityChange = reading.health().compareTo(reported.health());
+            if (severityChange > 0) {
+                return worsePolls + 1 < requiredWorsePolls(reading)
                         ? new TrackedComponent(reported, worsePolls + 1, 0, recentFailures)
-                        : report(reading);
+                        : withReported(reading);
             }
-            if (change < 0) {
+            if (severityChange < 0) {
                 return reported.isUnhealthy() && goodPolls + 1 < requiredGoodPolls(maxRecoveryPolls)
                         ? new TrackedComponent(reported, 0, goodPolls + 1, recentFailures)
-                        : report(reading);
+                        : withReported(reading);
             }
             // The health is unchanged. Still report a disk's new reading, because a low-space
             // warning may have appeared or cleared. For other components, only the numbers in the
             // reason text change.
-            var next = reading.kind() == Kind.DISK ? reading : reported;
+            var nextReported = reading.kind() == Kind.DISK ? reading : reported;
             return reported.health() == Health.HEALTHY
-                    ? afterHealthyPoll(next)
+                    ? afterHealthyPoll(nextReported)
                     : new TrackedComponent(reported, 0, 0, recentFailures);
         }
 
-        private TrackedComponent report(Component reading) {
+        private TrackedComponent withReported(Component reading) {
             boolean becameUnhealthy = reading.isUnhealthy() && !reported.isUnhealthy();
             return new TrackedComponent(
                     reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
         }
 
         /** Resets the failure count once the component has been healthy for long enough. */
-        private TrackedComponent afterHealthyPoll(Component next) {
+        private TrackedComponent afterHealthyPoll(Component nextReported) {
             return goodPolls + 1 < RECOVERY_POLLS << MAX_DOUBLINGS
-                    ? new TrackedComponent(next, 0, goodPolls + 1, recentFailures)
-                    : new TrackedComponent(next, 0, 0, 0);
+                    ? new TrackedComponent(nextReported, 0, goodPolls + 1, recentFailures)
+                    : new TrackedComponent(nextReported, 0, 0, 0);
         }
 
         /** Handles a poll that no longer lists the component. Returns empty to stop tracking it. */
@@ -99,11 +99,11 @@ public record ComponentStateMachine(
             return Math.min(polls, Math.max(RECOVERY_POLLS, maxRecoveryPolls));
         }
 
-        private static int requiredBadPolls(Component reading) {
+        private static int requiredWorsePolls(Component reading) {
             if (reading.health() == Health.UNKNOWN) {
                 return MISSED_POLLS_THRESHOLD;
             }
-            return reading.kind() == Kind.TEMPERATURE ? HOT_POLLS_THRESHOLD : 1;
+            return reading.kind() == Kind.TEMPERATURE ? OVERHEATED_POLLS_THRESHOLD : 1;
         }
     }
 
@@ -112,17 +112,17 @@ public record ComponentStateMachine(
     }
 
     /** Applies one poll, which lists all components that the sensor found. */
-    public ComponentStateMachine onReadings(List<Component> components) {
+    public ComponentStateMachine onReadings(List<Component> readings) {
         var next = new ArrayList<TrackedComponent>();
-        for (var component : components) {
+        for (var reading : readings) {
             next.add(
-                    find(component)
-                            .map(tracked -> tracked.afterReading(component, maxRecoveryPolls))
-                            .orElseGet(() -> TrackedComponent.initial(component)));
+                    find(reading)
+                            .map(tracked -> tracked.afterReading(reading, maxRecoveryPolls))
+                            .orElseGet(() -> TrackedComponent.initial(reading)));
         }
         trackedComponents.stream()
                 .filter(tracked ->
-                        components.stream().noneMatch(tracked.reported()::isSameComponent))
+                        readings.stream().noneMatch(tracked.reported()::isSameComponent))
                 .flatMap(tracked -> tracked.afterAbsence(maxRecoveryPolls).stream())
                 .forEach(next::add);
         return new ComponentStateMachine(next, maxRecoveryPolls);

@@ -36,7 +36,7 @@ public record FailureHistory(long count, List<Long> recent, boolean quarantined)
     FailureHistory withoutFailure(long failureNumber) {
         return new FailureHistory(
                 count,
-                recent.stream().filter(failure -> failure != failureNumber).toList(),
+                recent.stream().filter(number -> number != failureNumber).toList(),
                 quarantined);
     }
 
@@ -44,7 +44,7 @@ public record FailureHistory(long count, List<Long> recent, boolean quarantined)
         return new FailureHistory(count, recent, true);
     }
 
-    FailureHistory cleared() {
+    FailureHistory withoutRecentFailuresOrQuarantine() {
         return new FailureHistory(count, List.of(), false);
     }
 }

@@ -61,11 +61,11 @@ public final class IncarnationStateMachine {
         boolean isStop = command instanceof VmAction.StopReplica;
         return switch (state) {
             case Serving(var lastIncarnation) ->
-                    isStop || command.runRight().incarnation().equals(lastIncarnation);
+                    isStop || command.replicaId().incarnation().equals(lastIncarnation);
             case Joining(var lastIncarnation, var cleanedUp) ->
                     isStop
                             || (!cleanedUp
-                                    && command.runRight().incarnation().equals(lastIncarnation));
+                                    && command.replicaId().incarnation().equals(lastIncarnation));
             case IncarnationState.Leaving _ -> isStop;
             case Reattaching _,
                     CleaningUp _,

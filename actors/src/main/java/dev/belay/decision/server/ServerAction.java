@@ -34,14 +34,14 @@ public sealed interface ServerAction {
      * ServerInput.LeaseExpired}. The wait starts when the action runs.
      *
      * @param suspicionId distinguishes the occasions on which the server was suspected of having
-     *     failed, so that an outdated wait can be discarded. It is {@link #FENCED} if the
+     *     failed, so that an outdated wait can be discarded. It is {@link #NO_SUSPICION_ID} if the
      *     incarnation is already fenced
      * @param duration empty if the journal has no lease settings for the server. The waiting node
      *     then assumes the longest known lease
      */
     record AwaitLeaseExpiry(Incarnation incarnation, long suspicionId, Optional<Duration> duration)
             implements ServerAction {
-        public static final long FENCED = 0;
+        public static final long NO_SUSPICION_ID = 0;
 
         /**
          * Includes the duration in the action. The waiting node cannot determine it reliably: its

@@ -10,7 +10,7 @@ import dev.belay.decision.server.ServerEvent.LeaseTermsReported;
 import dev.belay.decision.server.ServerEvent.MemoryChanged;
 import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
-import dev.belay.decision.server.ServerEvent.ServerFenced;
+import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerState.Live;
 import dev.belay.decision.server.ServerState.Registered;
 import dev.belay.decision.server.ServerState.Server;
@@ -40,7 +40,7 @@ final class ServerAdmission {
      */
     static Decision<ServerEvent, ServerAction> readmit(
             Live state, Instant at, ServerInput.Join join) {
-        var events = changeEvents(state, at, join);
+        var events = eventsForReportedChanges(state, at, join);
         ServerState updated = state;
         for (var event : events) {
             updated = ServerEventApplier.apply(updated, event);
@@ -48,10 +48,10 @@ final class ServerAdmission {
         return new Accepted<>(events, ServerReservations.admissionActions((Live) updated));
     }
 
-    private static List<ServerEvent> changeEvents(Live state, Instant at, ServerInput.Join join) {
+    private static List<ServerEvent> eventsForReportedChanges(Live state, Instant at, ServerInput.Join join) {
         var events = new ArrayList<ServerEvent>();
-        if (!state.server().covers(join.terms())) {
-            events.add(new LeaseTermsReported(at, join.terms()));
+        if (!state.server().hasSufficientExpiryWaitFor(join.leaseTerms())) {
+            events.add(new LeaseTermsReported(at, join.leaseTerms()));
         }
         if (join.memoryMiB() != state.server().memoryMiB()) {
             events.add(new MemoryChanged(at, join.memoryMiB()));
@@ -77,7 +77,7 @@ final class ServerAdmission {
     static Decision<ServerEvent, ServerAction> admitNextIncarnation(
             Instant at, Registered state, ServerInput.Join join, List<VmName> vms) {
         var previous = state.server();
-        boolean fenced = ServerState.live(state).isEmpty();
+        boolean fenced = ServerState.asLive(state).isEmpty();
         boolean rebooted = !join.bootId().equals(previous.bootId());
         boolean refersToPrevious = join.lastIncarnation().equals(previous.incarnation());
         if (!refersToPrevious || !join.cleanedUp()) {
@@ -101,7 +101,7 @@ final class ServerAdmission {
         var precedingEvents = new ArrayList<ServerEvent>();
         if (!fenced) {
             precedingEvents.add(
-                    new ServerFenced(at, previous.name(), previous.incarnation(), List.of()));
+                    new FencingBegan(at, previous.name(), previous.incarnation(), List.of()));
         }
         precedingEvents.add(new FencingProved(at, previous.incarnation(), proof));
         var admission =
@@ -113,7 +113,7 @@ final class ServerAdmission {
         if (state.failures().quarantined()) {
             actions.add(new ServerAction.ScheduleCoolDown(previous.incarnation().next()));
         }
-        addProofNotifications(actions, previous, vms, proof);
+        addFencingProofNotifications(actions, previous, vms, proof);
         return new Accepted<>(admission.events(), actions);
     }
 
@@ -129,14 +129,14 @@ final class ServerAdmission {
                         incarnation,
                         join.bootId(),
                         join.memoryMiB(),
-                        Optional.of(join.terms()));
+                        Optional.of(join.leaseTerms()));
         var events = new ArrayList<>(precedingEvents);
         events.add(new ServerAdmitted(at, server));
         join.qemu().ifPresent(qemu -> events.add(new QemuReported(at, qemu)));
         return new Accepted<>(events, List.of(new ServerAction.NotifyAdmitted(server)));
     }
 
-    static void addProofNotifications(
+    static void addFencingProofNotifications(
             List<ServerAction> actions, Server server, List<VmName> vms, FencingProof proof) {
         for (var vm : vms) {
             actions.add(

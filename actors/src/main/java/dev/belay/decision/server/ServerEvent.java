@@ -103,10 +103,10 @@ public sealed interface ServerEvent extends JournalEvent {
         }
     }
 
-    record ServerFenced(
+    @WireName("ServerFenced") record FencingBegan(
             Instant at, ServerName name, Incarnation incarnation, List<Evidence> evidence)
             implements ServerEvent, GuardedEvent {
-        public ServerFenced {
+        public FencingBegan {
             evidence = List.copyOf(evidence);
         }
 

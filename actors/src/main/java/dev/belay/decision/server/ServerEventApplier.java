@@ -20,7 +20,7 @@ import dev.belay.decision.server.ServerEvent.QemuReported;
 import dev.belay.decision.server.ServerEvent.QuarantineBegan;
 import dev.belay.decision.server.ServerEvent.QuarantineEnded;
 import dev.belay.decision.server.ServerEvent.ServerAdmitted;
-import dev.belay.decision.server.ServerEvent.ServerFenced;
+import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerEvent.ServerSuspected;
 import dev.belay.decision.server.ServerEvent.SuspicionCleared;
 import dev.belay.decision.server.ServerState.Fenced;
@@ -66,10 +66,10 @@ public final class ServerEventApplier {
                             List.of());
             case MemoryChanged(_, var memoryMiB) ->
                     updateLive(
-                            state, event, live -> live.with(live.server().withMemory(memoryMiB)));
+                            state, event, live -> live.withServer(live.server().withMemory(memoryMiB)));
             case LeaseTermsReported(_, var terms) ->
-                    updateLive(state, event, live -> live.with(live.server().with(terms)));
-            case QemuReported(_, var qemu) -> updateLive(state, event, live -> live.with(qemu));
+                    updateLive(state, event, live -> live.withServer(live.server().withLeaseTerms(terms)));
+            case QemuReported(_, var qemu) -> updateLive(state, event, live -> live.withQemu(qemu));
             case ComponentsChanged(_, var components) ->
                     updateLive(state, event, live -> live.withComponents(components));
             case ServerEvent.MissingPrerequisitesChanged(_, var missingPrerequisites) ->
@@ -84,7 +84,7 @@ public final class ServerEventApplier {
                             live -> {
                                 var reservations = new HashMap<>(live.reservations());
                                 reservations.put(vm, new Reservation(epoch, memoryMiB));
-                                return live.with(reservations);
+                                return live.withReservations(reservations);
                             });
             case MemoryReleased(_, var vm) ->
                     updateLive(
@@ -93,18 +93,18 @@ public final class ServerEventApplier {
                             live -> {
                                 var reservations = new HashMap<>(live.reservations());
                                 reservations.remove(vm);
-                                return live.with(reservations);
+                                return live.withReservations(reservations);
                             });
             case ServerSuspected(_, _, _, var number, var evidence) ->
                     new Suspect(expectState(Live.class, state, event), number, evidence);
             case SuspicionCleared _ -> expectState(Suspect.class, state, event).live();
-            case ServerFenced fenced -> {
+            case FencingBegan fenced -> {
                 var live =
-                        ServerState.live(state)
+                        ServerState.asLive(state)
                                 .orElseThrow(() -> corruptHistoryError(state, event));
                 yield new Fencing(
                         live.server(),
-                        ServerReservations.reservedVms(live),
+                        ServerReservations.vmsWithReservations(live),
                         fenced.evidence(),
                         Optional.empty(),
                         live.failures(),
@@ -133,28 +133,28 @@ public final class ServerEventApplier {
             }
             case FailureCounted(_, var number) -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.with(registered.failures().withFailure(number));
+                yield registered.withFailures(registered.failures().withFailure(number));
             }
             case FailureForgotten(_, var number) -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.with(registered.failures().withoutFailure(number));
+                yield registered.withFailures(registered.failures().withoutFailure(number));
             }
             case QuarantineBegan _ -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.with(registered.failures().withQuarantine());
+                yield registered.withFailures(registered.failures().withQuarantine());
             }
             case QuarantineEnded _ -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.with(registered.failures().cleared());
+                yield registered.withFailures(registered.failures().withoutRecentFailuresOrQuarantine());
             }
-            case FencingSuspended(_, var vanishedServers, var totalServers) ->
+            case FencingSuspended(_, var unreachableServers, var totalServers) ->
                     expectState(Live.class, state, event)
-                            .with(
+                            .withFencingSuspension(
                                     Optional.of(
                                             new ServerState.FencingSuspension(
-                                                    vanishedServers, totalServers)));
+                                                    unreachableServers, totalServers)));
             case FencingSuspensionEnded _ ->
-                    expectState(Live.class, state, event).with(Optional.empty());
+                    expectState(Live.class, state, event).withFencingSuspension(Optional.empty());
             case MaintenanceBegan(var at, var restartVms) ->
                     expectState(Registered.class, state, event)
                             .withMaintenance(Optional.of(new Maintenance(at, restartVms)));
@@ -167,7 +167,7 @@ public final class ServerEventApplier {
     private static ServerState updateLive(
             ServerState state, ServerEvent event, UnaryOperator<Live> change) {
         return state instanceof Suspect suspect
-                ? suspect.with(change.apply(suspect.live()))
+                ? suspect.withLive(change.apply(suspect.live()))
                 : change.apply(expectState(Live.class, state, event));
     }
 

@@ -53,7 +53,7 @@ public sealed interface ServerInput {
      *     an earlier boot
      * @param cleanedUp whether the server has just killed all processes of older incarnations and
      *     closed their disk exports
-     * @param terms the lease settings of the current node process
+     * @param leaseTerms the lease settings of the current node process
      * @param qemu empty if the server has not probed its QEMU yet
      */
     record Join(
@@ -61,26 +61,26 @@ public sealed interface ServerInput {
             int memoryMiB,
             @WireName("holding") Incarnation lastIncarnation,
             @WireName("clean") boolean cleanedUp,
-            LeaseTerms terms,
+            @WireName("terms") LeaseTerms leaseTerms,
             Optional<QemuInfo> qemu)
             implements ServerInput {}
 
     /**
      * The server is not responding.
      *
-     * @param vanishedServers how many servers, including this one, vanished at about the same time.
+     * @param unreachableServerCount how many servers, including this one, vanished at about the same time.
      *     Servers that have only just returned still count
-     * @param totalServers how many servers there were before they vanished
-     * @param armed whether automatic failover is enabled
+     * @param totalServerCount how many servers there were before they vanished
+     * @param failoverEnabled whether automatic failover is enabled
      * @param fencingFutile true if no VM would benefit from fencing, see {@link UnreachablePairs}
      * @param suspicionId a new, unique ID to use if the server is now marked as suspect
      */
     record Lost(
             Incarnation incarnation,
             List<Evidence> evidence,
-            int vanishedServers,
-            int totalServers,
-            boolean armed,
+            int unreachableServerCount,
+            int totalServerCount,
+            boolean failoverEnabled,
             boolean fencingFutile,
             FencingMode mode,
             long suspicionId)
@@ -169,8 +169,8 @@ public sealed interface ServerInput {
     /** Reserves memory on this server for the VM's replica of the given epoch. */
     record Reserve(VmName vm, Epoch epoch, int memoryMiB) implements VmRequest {}
 
-    /** Releases the VM's reservation, unless it belongs to an epoch after {@code upTo}. */
-    record Release(VmName vm, Epoch upTo) implements VmRequest {}
+    /** Releases the VM's reservation, unless it belongs to an epoch after {@code upToEpoch}. */
+    record Release(VmName vm, @WireName("upTo") Epoch upToEpoch) implements VmRequest {}
 
     /**
      * Asks whether the incarnation that runs the VM is still live, is being fenced or has been

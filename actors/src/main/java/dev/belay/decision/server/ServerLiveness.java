@@ -16,7 +16,7 @@ import java.util.Optional;
  * rejects connections looks like a dead process. The verdict allows fencing, but the server's VMs
  * count as stopped only once there is a {@link FencingProof}.
  *
- * @param everUp whether this node has seen the server as a cluster member
+ * @param wasEverUp whether this node has seen the server as a cluster member
  * @param missingSince when the server's heartbeats stopped or it left the cluster; empty while
  *     heartbeats arrive
  * @param respondingAgainAt when the missing server's node process first answered a probe again. The
@@ -29,7 +29,7 @@ import java.util.Optional;
  * @param lastOutage the most recent outage that has ended
  */
 public record ServerLiveness(
-        boolean everUp,
+        boolean wasEverUp,
         Optional<Moment> missingSince,
         Optional<Duration> respondingAgainAt,
         Optional<Duration> lastStableAt,
@@ -91,12 +91,12 @@ public record ServerLiveness(
     /**
      * The timeouts after which a server is declared lost.
      *
-     * @param silent how long probes may time out after the heartbeats have stopped
-     * @param refused how long connections may be refused while VMs may still be running. This gives
+     * @param silenceTimeout how long probes may time out after the heartbeats have stopped
+     * @param refusalTimeout how long connections may be refused while VMs may still be running. This gives
      *     a supervisor time to restart the node process
-     * @param absent how long a server may stay out of the cluster without a sign of life
+     * @param absenceTimeout how long a server may stay out of the cluster without a sign of life
      */
-    public record Timeouts(Duration silent, Duration refused, Duration absent) {}
+    public record Timeouts(Duration silenceTimeout, Duration refusalTimeout, Duration absenceTimeout) {}
 
     public sealed interface Verdict {
         record Healthy() implements Verdict {}
@@ -123,7 +123,7 @@ public record ServerLiveness(
      * Marks the server as having been up. This is needed if the server failed before this node took
      * over its monitoring.
      */
-    public ServerLiveness withEverUp() {
+    public ServerLiveness markedAsSeenUp() {
         return new ServerLiveness(
                 true,
                 missingSince,
@@ -135,8 +135,8 @@ public record ServerLiveness(
     }
 
     /** Records whether the server is a cluster member whose heartbeats are arriving. */
-    public ServerLiveness withHeartbeatStatus(boolean areArriving, Moment now) {
-        return areArriving
+    public ServerLiveness withHeartbeatStatus(boolean heartbeatsArrive, Moment now) {
+        return heartbeatsArrive
                 ? new ServerLiveness(
                         true,
                         Optional.empty(),
@@ -144,9 +144,9 @@ public record ServerLiveness(
                         Optional.empty(),
                         nodeProbes,
                         watchdogProbes,
-                        latestOutage(now.monotonic()))
+                        currentOrLastOutage(now.monotonic()))
                 : new ServerLiveness(
-                        everUp,
+                        wasEverUp,
                         missingSince.isPresent() ? missingSince : Optional.of(now),
                         respondingAgainAt,
                         lastStableAt,
@@ -165,7 +165,7 @@ public record ServerLiveness(
                         && hasElapsed(
                                 now.monotonic(), nodeProbes.startedAt().monotonic(), MIN_OUTAGE);
         return new ServerLiveness(
-                everUp,
+                wasEverUp,
                 missingSince,
                 respondsAgain ? Optional.of(now.monotonic()) : respondingAgainAt,
                 nodeResult == ConnectResult.ANSWERED && isStable(now.monotonic())
@@ -190,7 +190,7 @@ public record ServerLiveness(
     }
 
     /** Returns the most recent outage, including the current one if it has just ended. */
-    private Optional<Outage> latestOutage(Duration now) {
+    private Optional<Outage> currentOrLastOutage(Duration now) {
         return missingSince
                 .filter(_ ->
                         respondingAgainAt.isPresent()
@@ -206,7 +206,7 @@ public record ServerLiveness(
      *     urgent.
      */
     public Verdict evaluate(Duration now, boolean hasVms, Timeouts timeouts) {
-        if (everUp && hasVms && haveAllProcessesExited()) {
+        if (wasEverUp && hasVms && haveAllProcessesExited()) {
             return new Verdict.Lost("no Belay processes are left", true);
         }
         if (missingSince.isEmpty()) {
@@ -220,40 +220,40 @@ public record ServerLiveness(
             // The long timeout assumes that the server is still renewing its lease, so that its VMs
             // keep running. Otherwise MissingLeaseDetector reports the server sooner.
             case ANSWERED ->
-                    verdict(
+                    lostIfTimedOut(
                             hasElapsed(now, streakStart, REJOIN_TIMEOUT),
                             "node process responds but has not joined the cluster",
                             false);
             case REFUSED ->
-                    verdict(
+                    lostIfTimedOut(
                             hasElapsed(
                                             now,
                                             lastSignOfLife,
-                                            max(timeouts.absent(), timeouts.refused()))
-                                    || (everUp
+                                            max(timeouts.absenceTimeout(), timeouts.refusalTimeout()))
+                                    || (wasEverUp
                                             && hasElapsed(
                                                     now,
                                                     nodeProbes.startedAt().monotonic(),
-                                                    timeouts.refused())),
+                                                    timeouts.refusalTimeout())),
                             "node process exited and has not restarted",
                             true);
             case SILENT ->
-                    verdict(
-                            hasElapsed(now, lastSignOfLife, timeouts.absent())
-                                    || (everUp
+                    lostIfTimedOut(
+                            hasElapsed(now, lastSignOfLife, timeouts.absenceTimeout())
+                                    || (wasEverUp
                                             && hasElapsed(
                                                     now,
                                                     streakStart,
                                                     respondingAgainAt.isPresent()
                                                             ? STARTUP_GRACE
-                                                            : timeouts.silent())),
+                                                            : timeouts.silenceTimeout())),
                             "not responding",
                             false);
         };
     }
 
-    private static Verdict verdict(boolean isLost, String reason, boolean isProcessDead) {
-        return isLost ? new Verdict.Lost(reason, isProcessDead) : new Verdict.Wait(reason);
+    private static Verdict lostIfTimedOut(boolean hasTimedOut, String reason, boolean isProcessDead) {
+        return hasTimedOut ? new Verdict.Lost(reason, isProcessDead) : new Verdict.Wait(reason);
     }
 
     /**
@@ -276,8 +276,8 @@ public record ServerLiveness(
      *
      * @param window the maximum gap between their disappearances, and between their returns
      */
-    boolean vanishedWith(Duration otherLostAt, Duration now, Duration window) {
-        var recentOutage = respondingAgainAt.isPresent() ? latestOutage(now) : lastOutage;
+    boolean vanishedAtAboutSameTime(Duration otherLostAt, Duration now, Duration window) {
+        var recentOutage = respondingAgainAt.isPresent() ? currentOrLastOutage(now) : lastOutage;
         return unresponsiveSince()
                 .or(() ->
                         recentOutage
@@ -318,7 +318,7 @@ public record ServerLiveness(
                         new Evidence(
                                 moment.wallClock(),
                                 observer,
-                                everUp
+                                wasEverUp
                                         ? "no heartbeats from " + server
                                         : server + " is not in the cluster")));
         if (nodeProbes.count() == 0) {

@@ -20,54 +20,54 @@ final class ServerReservations {
     private ServerReservations() {}
 
     static Decision<ServerEvent, ServerAction> reserve(
-            Live state, Instant at, ServerInput.Reserve reserve) {
+            Live state, Instant at, ServerInput.Reserve request) {
         var server = state.server();
-        var existing = state.reservations().get(reserve.vm());
-        if (existing != null && existing.epoch().isAfter(reserve.epoch())) {
+        var existing = state.reservations().get(request.vm());
+        if (existing != null && existing.epoch().isAfter(request.epoch())) {
             return new Ignored<>("memory is reserved for " + existing.epoch() + ", which is newer");
         }
         var confirmation =
                 new ServerAction.NotifyVm(
-                        reserve.vm(),
-                        new VmInput.Reserved(server.name(), server.incarnation(), reserve.epoch()));
+                        request.vm(),
+                        new VmInput.Reserved(server.name(), server.incarnation(), request.epoch()));
         if (existing != null
-                && existing.memoryMiB() == reserve.memoryMiB()
-                && existing.epoch().equals(reserve.epoch())) {
+                && existing.memoryMiB() == request.memoryMiB()
+                && existing.epoch().equals(request.epoch())) {
             return new Accepted<>(List.of(), List.of(confirmation));
         }
         if (existing == null && state.maintenance().isPresent()) {
             return refuse(
-                    reserve, server.name(), ServerExplanation.maintenanceReason(server.name()));
+                    request, server.name(), ServerExplanation.maintenanceReason(server.name()));
         }
         int freeMiB = state.freeMiB() + (existing == null ? 0 : existing.memoryMiB());
-        if (reserve.memoryMiB() > freeMiB) {
+        if (request.memoryMiB() > freeMiB) {
             return refuse(
-                    reserve,
+                    request,
                     server.name(),
                     "only %d MiB of %d MiB free, %d MiB needed"
-                            .formatted(freeMiB, server.memoryMiB(), reserve.memoryMiB()));
+                            .formatted(freeMiB, server.memoryMiB(), request.memoryMiB()));
         }
         return new Accepted<>(
-                List.of(new MemoryReserved(at, reserve.vm(), reserve.epoch(), reserve.memoryMiB())),
+                List.of(new MemoryReserved(at, request.vm(), request.epoch(), request.memoryMiB())),
                 List.of(confirmation));
     }
 
     static Decision<ServerEvent, ServerAction> release(
-            Live state, Instant at, ServerInput.Release release) {
-        var existing = state.reservations().get(release.vm());
-        return existing == null || existing.epoch().isAfter(release.upTo())
-                ? new Ignored<>("nothing reserved up to " + release.upTo())
-                : new Accepted<>(List.of(new MemoryReleased(at, release.vm())), List.of());
+            Live state, Instant at, ServerInput.Release request) {
+        var existing = state.reservations().get(request.vm());
+        return existing == null || existing.epoch().isAfter(request.upToEpoch())
+                ? new Ignored<>("nothing reserved up to " + request.upToEpoch())
+                : new Accepted<>(List.of(new MemoryReleased(at, request.vm())), List.of());
     }
 
     static Decision<ServerEvent, ServerAction> refuse(
-            ServerInput.Reserve reserve, ServerName server, String reason) {
+            ServerInput.Reserve request, ServerName server, String reason) {
         return new Accepted<>(
                 List.of(),
                 List.of(
                         new ServerAction.NotifyVm(
-                                reserve.vm(),
-                                new VmInput.ReservationRefused(server, reserve.epoch(), reason))));
+                                request.vm(),
+                                new VmInput.ReservationRefused(server, request.epoch(), reason))));
     }
 
     /**
@@ -93,7 +93,7 @@ final class ServerReservations {
     }
 
     /** Returns the VMs sorted by name, so that decisions are deterministic. */
-    static List<VmName> reservedVms(Live state) {
+    static List<VmName> vmsWithReservations(Live state) {
         return state.reservations().keySet().stream()
                 .sorted(Comparator.comparing(VmName::value))
                 .toList();

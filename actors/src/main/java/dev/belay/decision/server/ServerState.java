@@ -32,7 +32,7 @@ public sealed interface ServerState {
          */
         Optional<Maintenance> maintenance();
 
-        Registered with(FailureHistory failures);
+        Registered withFailures(FailureHistory failures);
 
         Registered withMaintenance(Optional<Maintenance> maintenance);
     }
@@ -99,7 +99,7 @@ public sealed interface ServerState {
         }
 
         @Override
-        public Live with(FailureHistory newFailures) {
+        public Live withFailures(FailureHistory newFailures) {
             return new Live(
                     server,
                     reservations,
@@ -124,7 +124,7 @@ public sealed interface ServerState {
                     missingPrerequisites);
         }
 
-        Live with(Optional<FencingSuspension> newSuspension) {
+        Live withFencingSuspension(Optional<FencingSuspension> newSuspension) {
             return new Live(
                     server,
                     reservations,
@@ -136,7 +136,7 @@ public sealed interface ServerState {
                     missingPrerequisites);
         }
 
-        Live with(QemuInfo reported) {
+        Live withQemu(QemuInfo reported) {
             return new Live(
                     server,
                     reservations,
@@ -148,7 +148,7 @@ public sealed interface ServerState {
                     missingPrerequisites);
         }
 
-        Live with(Server updated) {
+        Live withServer(Server updated) {
             return new Live(
                     updated,
                     reservations,
@@ -160,7 +160,7 @@ public sealed interface ServerState {
                     missingPrerequisites);
         }
 
-        Live with(Map<VmName, Reservation> newReservations) {
+        Live withReservations(Map<VmName, Reservation> newReservations) {
             return new Live(
                     server,
                     newReservations,
@@ -232,23 +232,23 @@ public sealed interface ServerState {
             return live.maintenance();
         }
 
-        Suspect with(Live updated) {
+        Suspect withLive(Live updated) {
             return new Suspect(updated, suspicionId, evidence);
         }
 
         @Override
-        public Suspect with(FailureHistory newFailures) {
-            return with(live.with(newFailures));
+        public Suspect withFailures(FailureHistory newFailures) {
+            return withLive(live.withFailures(newFailures));
         }
 
         @Override
         public Suspect withMaintenance(Optional<Maintenance> newMaintenance) {
-            return with(live.withMaintenance(newMaintenance));
+            return withLive(live.withMaintenance(newMaintenance));
         }
     }
 
     /** Returns the {@link Live} state, unwrapping it from {@link Suspect} if necessary. */
-    static Optional<Live> live(ServerState state) {
+    static Optional<Live> asLive(ServerState state) {
         return switch (state) {
             case Live live -> Optional.of(live);
             case Suspect suspect -> Optional.of(suspect.live());
@@ -280,7 +280,7 @@ public sealed interface ServerState {
         }
 
         @Override
-        public Fencing with(FailureHistory newFailures) {
+        public Fencing withFailures(FailureHistory newFailures) {
             return new Fencing(server, vms, evidence, agentFailure, newFailures, maintenance);
         }
 
@@ -306,7 +306,7 @@ public sealed interface ServerState {
         }
 
         @Override
-        public Fenced with(FailureHistory newFailures) {
+        public Fenced withFailures(FailureHistory newFailures) {
             return new Fenced(server, proof, newFailures, maintenance);
         }
 
@@ -346,14 +346,14 @@ public sealed interface ServerState {
          * Returns whether a node process with this boot ID and these lease settings may use this
          * incarnation.
          */
-        public boolean admits(String nodeBootId, LeaseTerms nodeTerms) {
-            return bootId.equals(nodeBootId) && covers(nodeTerms);
+        public boolean matchesJoin(String nodeBootId, LeaseTerms nodeTerms) {
+            return bootId.equals(nodeBootId) && hasSufficientExpiryWaitFor(nodeTerms);
         }
 
         /**
          * Returns whether the recorded wait for lease expiry is long enough for the given settings.
          */
-        boolean covers(LeaseTerms nodeTerms) {
+        boolean hasSufficientExpiryWaitFor(LeaseTerms nodeTerms) {
             return terms.filter(recorded ->
                             recorded.expiryWait().compareTo(nodeTerms.expiryWait()) >= 0)
                     .isPresent();
@@ -363,7 +363,7 @@ public sealed interface ServerState {
             return new Server(name, incarnation, bootId, newMemoryMiB, terms);
         }
 
-        Server with(LeaseTerms reported) {
+        Server withLeaseTerms(LeaseTerms reported) {
             return new Server(name, incarnation, bootId, memoryMiB, Optional.of(reported));
         }
     }

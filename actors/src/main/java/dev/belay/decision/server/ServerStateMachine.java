@@ -11,7 +11,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.server.ServerEvent.FenceAgentFailed;
 import dev.belay.decision.server.ServerEvent.FencingProved;
 import dev.belay.decision.server.ServerEvent.FencingSuspended;
-import dev.belay.decision.server.ServerEvent.ServerFenced;
+import dev.belay.decision.server.ServerEvent.FencingBegan;
 import dev.belay.decision.server.ServerState.Fenced;
 import dev.belay.decision.server.ServerState.Fencing;
 import dev.belay.decision.server.ServerState.Live;
@@ -103,19 +103,19 @@ public final class ServerStateMachine {
                     ServerAdmission.readmit(state, at, join);
             case ServerInput.Join join ->
                     ServerAdmission.admitNextIncarnation(
-                            at, state, join, ServerReservations.reservedVms(state));
+                            at, state, join, ServerReservations.vmsWithReservations(state));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     ignored("not about the current incarnation " + server.incarnation());
             // While automatic failover is disarmed, the server is not fenced: it may return before
             // its lease expires, and its VMs could not fail over anyway.
-            case ServerInput.Lost lost when !lost.armed() ->
+            case ServerInput.Lost lost when !lost.failoverEnabled() ->
                     ignored("not fenced because automatic failover is disarmed");
             case ServerInput.Lost lost when ServerDamping.isMassFailure(lost) ->
                     state.fencingSuspension().isPresent()
                             ? ignored("fencing is already suspended")
                             : accepted(
                                     new FencingSuspended(
-                                            at, lost.vanishedServers(), lost.totalServers()));
+                                            at, lost.unreachableServerCount(), lost.totalServerCount()));
             case ServerInput.Lost lost when lost.fencingFutile() ->
                     ignored("the server only runs unreachable lockstep pairs");
             case ServerInput.Lost lost when lost.mode() == ServerInput.FencingMode.AT_ONCE ->
@@ -136,7 +136,7 @@ public final class ServerStateMachine {
                     ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown(var incarnation) ->
                     ServerDamping.onCooledDown(state, at, incarnation);
-            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.EndQuarantine _ -> ServerDamping.onEndQuarantineRequest(state, at);
             case ServerInput.MaintenanceRequest request ->
                     ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
@@ -176,10 +176,10 @@ public final class ServerStateMachine {
         var server = state.server();
         var events = new ArrayList<ServerEvent>();
         var actions = new ArrayList<ServerAction>();
-        events.add(new ServerFenced(at, server.name(), server.incarnation(), evidence));
-        actions.add(ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.FENCED));
-        addFenceAgentCall(actions, state, ServerReservations.reservedVms(state));
-        addLostNotifications(actions, server, ServerReservations.reservedVms(state), evidence);
+        events.add(new FencingBegan(at, server.name(), server.incarnation(), evidence));
+        actions.add(ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID));
+        addFenceAgentCall(actions, state, ServerReservations.vmsWithReservations(state));
+        addLostNotifications(actions, server, ServerReservations.vmsWithReservations(state), evidence);
         // Outages are expected in maintenance mode and do not count toward quarantine.
         if (state.maintenance().isEmpty()) {
             ServerDamping.recordFailure(state.failures(), at, events, actions);
@@ -199,9 +199,9 @@ public final class ServerStateMachine {
         }
         var completion =
                 completeFencing(
-                        server, ServerReservations.reservedVms(state), at, shutdownProof(at));
+                        server, ServerReservations.vmsWithReservations(state), at, shutdownProof(at));
         var events = new ArrayList<ServerEvent>();
-        events.add(new ServerFenced(at, server.name(), server.incarnation(), List.of()));
+        events.add(new FencingBegan(at, server.name(), server.incarnation(), List.of()));
         events.addAll(completion.events());
         return new Accepted<>(events, completion.actions());
     }
@@ -238,7 +238,7 @@ public final class ServerStateMachine {
             case ServerInput.SignedOff _ -> ignored("refers to a different fencing operation");
             case ServerInput.LeaseExpired(var incarnation, var suspicionId, var detail, _)
                     when incarnation.equals(server.incarnation())
-                            && suspicionId == ServerAction.AwaitLeaseExpiry.FENCED ->
+                            && suspicionId == ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID ->
                     completeFencing(
                             server,
                             state.vms(),
@@ -280,7 +280,7 @@ public final class ServerStateMachine {
             case ServerInput.FailureExpired(var failureNumber) ->
                     ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown _ -> ignored("already down");
-            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.EndQuarantine _ -> ServerDamping.onEndQuarantineRequest(state, at);
             case ServerInput.MaintenanceRequest request ->
                     ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
@@ -329,7 +329,7 @@ public final class ServerStateMachine {
             case ServerInput.FailureExpired(var failureNumber) ->
                     ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown _ -> ignored("already down");
-            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.EndQuarantine _ -> ServerDamping.onEndQuarantineRequest(state, at);
             case ServerInput.MaintenanceRequest request ->
                     ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
@@ -371,14 +371,14 @@ public final class ServerStateMachine {
                         state.proof().kind() == FencingProof.Kind.PERSON
                                 ? "the server responded after an operator had confirmed it was off"
                                 : "the server responded after its fence agent had confirmed it was off, so the agent is not trusted"),
-                ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.FENCED),
+                ServerAction.AwaitLeaseExpiry.of(server, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID),
                 new ServerAction.RequestCleanup(server.name(), server.incarnation(), true));
     }
 
     private static Accepted<ServerEvent, ServerAction> completeFencing(
             Server server, List<VmName> vms, Instant at, FencingProof proof) {
         var actions = new ArrayList<ServerAction>();
-        ServerAdmission.addProofNotifications(actions, server, vms, proof);
+        ServerAdmission.addFencingProofNotifications(actions, server, vms, proof);
         return new Accepted<>(List.of(new FencingProved(at, server.incarnation(), proof)), actions);
     }
 
@@ -434,7 +434,7 @@ public final class ServerStateMachine {
                 // there was no quorum to record that, and the server may now be back.
                 actions.add(
                         ServerAction.AwaitLeaseExpiry.of(
-                                s.server(), ServerAction.AwaitLeaseExpiry.FENCED));
+                                s.server(), ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID));
                 addLostNotifications(actions, s.server(), s.vms(), s.evidence());
                 yield actions;
             }

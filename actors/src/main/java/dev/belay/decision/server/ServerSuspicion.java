@@ -50,7 +50,7 @@ final class ServerSuspicion {
                     new Ignored<>("the coordinator has not seen the server return");
             case ServerInput.Join join ->
                     ServerAdmission.admitNextIncarnation(
-                            at, state, join, ServerReservations.reservedVms(state.live()));
+                            at, state, join, ServerReservations.vmsWithReservations(state.live()));
             case ServerInput.Lost lost when !lost.incarnation().equals(server.incarnation()) ->
                     new Ignored<>("not about the current incarnation " + server.incarnation());
             case ServerInput.Lost lost when !mayBeFenced(lost) -> skipFencing(state, at, lost);
@@ -69,7 +69,7 @@ final class ServerSuspicion {
                     expiry.latestObservation()
                             .map(observation ->
                                     mayBeFenced(observation)
-                                            ? fence(state, at, expiry.detail(), observation)
+                                            ? fenceAfterLeaseExpiry(state, at, expiry.detail(), observation)
                                             : skipFencing(state, at, observation))
                             .orElseGet(() ->
                                     clearSuspicion(
@@ -90,7 +90,7 @@ final class ServerSuspicion {
             case ServerInput.FailureExpired(var failureNumber) ->
                     ServerDamping.onFailureExpired(state, at, failureNumber);
             case ServerInput.CooledDown _ -> new Ignored<>("currently not responding");
-            case ServerInput.EndQuarantine _ -> ServerDamping.releaseFromQuarantine(state, at);
+            case ServerInput.EndQuarantine _ -> ServerDamping.onEndQuarantineRequest(state, at);
             case ServerInput.MaintenanceRequest request ->
                     ServerDamping.onMaintenanceRequest(state, at, request);
             case ServerInput.ConfirmOff confirmation ->
@@ -112,7 +112,7 @@ final class ServerSuspicion {
     }
 
     private static boolean mayBeFenced(ServerInput.Lost lost) {
-        return lost.armed() && !ServerDamping.isMassFailure(lost) && !lost.fencingFutile();
+        return lost.failoverEnabled() && !ServerDamping.isMassFailure(lost) && !lost.fencingFutile();
     }
 
     /** A brief outage counts as a failure. Otherwise a flapping server would go unnoticed. */
@@ -138,12 +138,12 @@ final class ServerSuspicion {
      */
     private static Decision<ServerEvent, ServerAction> skipFencing(
             Suspect state, Instant at, ServerInput.Lost lost) {
-        return ServerDamping.isMassFailure(lost) && lost.armed()
+        return ServerDamping.isMassFailure(lost) && lost.failoverEnabled()
                 ? new Accepted<>(
                         List.of(
                                 clearedEvent(state, at, "most servers are not responding"),
                                 new FencingSuspended(
-                                        at, lost.vanishedServers(), lost.totalServers())),
+                                        at, lost.unreachableServerCount(), lost.totalServerCount())),
                         coolDownActions(state, state.failures().quarantined()))
                 : clearSuspicion(state, at, "fencing is currently not allowed");
     }
@@ -175,7 +175,7 @@ final class ServerSuspicion {
      * Fences the server and records the proof in one step. The lease has already expired, because
      * it could not be renewed during the suspicion.
      */
-    private static Decision<ServerEvent, ServerAction> fence(
+    private static Decision<ServerEvent, ServerAction> fenceAfterLeaseExpiry(
             Suspect state, Instant at, String detail, ServerInput.Lost observation) {
         var fencing = ServerStateMachine.startFencing(state.live(), at, observation.evidence());
         var server = state.server();
@@ -193,8 +193,8 @@ final class ServerSuspicion {
                                                                 .AFTER_LEASE_EXPIRY
                                                 || !(action instanceof ServerAction.CallFenceAgent))
                                 .toList());
-        ServerAdmission.addProofNotifications(
-                actions, server, ServerReservations.reservedVms(state.live()), proof);
+        ServerAdmission.addFencingProofNotifications(
+                actions, server, ServerReservations.vmsWithReservations(state.live()), proof);
         return new Accepted<>(events, actions);
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.decision.server;
 
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction.StartReplica;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -30,14 +30,14 @@ public record StartQueue(
      */
     static final Duration SLOT_TIMEOUT = Duration.ofSeconds(2);
 
-    public record DispatchedStart(RunRight runRight, int priority, Duration slotExpiresAt) {}
+    public record DispatchedStart(ReplicaId replicaId, int priority, Duration slotExpiresAt) {}
 
     public StartQueue {
         dispatched = List.copyOf(dispatched);
         waiting = List.copyOf(waiting);
     }
 
-    public static StartQueue of(int concurrency) {
+    public static StartQueue withConcurrencyLimit(int concurrency) {
         return new StartQueue(concurrency, List.of(), List.of());
     }
 
@@ -47,21 +47,21 @@ public record StartQueue(
      * @param now monotonic time
      */
     public Transition<StartQueue, StartReplica> enqueue(StartReplica command, Duration now) {
-        var runRight = command.runRight();
-        if (dispatched.stream().anyMatch(start -> start.runRight().equals(runRight))) {
+        var replicaId = command.replicaId();
+        if (dispatched.stream().anyMatch(start -> start.replicaId().equals(replicaId))) {
             return Transition.of(this, command);
         }
         var queue = new ArrayList<StartReplica>();
         var position = -1;
         for (var other : waiting) {
-            if (!other.runRight().vm().equals(runRight.vm())) {
+            if (!other.replicaId().vm().equals(replicaId.vm())) {
                 if (position < 0 && priority(other) < priority(command)) {
                     position = queue.size();
                 }
                 queue.add(other);
-            } else if (other.runRight().epoch().isAfter(runRight.epoch())) {
+            } else if (other.replicaId().epoch().isAfter(replicaId.epoch())) {
                 return Transition.of(this);
-            } else if (other.runRight().equals(runRight) && priority(other) == priority(command)) {
+            } else if (other.replicaId().equals(replicaId) && priority(other) == priority(command)) {
                 // A duplicate keeps its position.
                 position = queue.size();
             }
@@ -71,14 +71,14 @@ public record StartQueue(
     }
 
     /** Marks a start as finished: the VM is running, failed to start, or has exited. */
-    public Transition<StartQueue, StartReplica> finish(RunRight runRight, Duration now) {
+    public Transition<StartQueue, StartReplica> finish(ReplicaId replicaId, Duration now) {
         return new StartQueue(
                         concurrency,
                         dispatched.stream()
                                 .map(start ->
-                                        start.runRight().equals(runRight)
+                                        start.replicaId().equals(replicaId)
                                                 ? new DispatchedStart(
-                                                        runRight, start.priority(), now)
+                                                        replicaId, start.priority(), now)
                                                 : start)
                                 .toList(),
                         waiting)
@@ -86,48 +86,48 @@ public record StartQueue(
     }
 
     /** Cancels the VM's starts for this epoch and older ones. */
-    public Transition<StartQueue, StartReplica> cancel(RunRight runRight, Duration now) {
+    public Transition<StartQueue, StartReplica> cancel(ReplicaId replicaId, Duration now) {
         return new StartQueue(
                         concurrency,
                         dispatched.stream()
-                                .filter(start -> !isSameOrOlder(start.runRight(), runRight))
+                                .filter(start -> !isSameOrOlder(start.replicaId(), replicaId))
                                 .toList(),
                         waiting.stream()
-                                .filter(start -> !isSameOrOlder(start.runRight(), runRight))
+                                .filter(start -> !isSameOrOlder(start.replicaId(), replicaId))
                                 .toList())
                 .dispatch(now);
     }
 
-    private static boolean isSameOrOlder(RunRight runRight, RunRight limit) {
-        return runRight.vm().equals(limit.vm()) && !runRight.epoch().isAfter(limit.epoch());
+    private static boolean isSameOrOlder(ReplicaId replicaId, ReplicaId limit) {
+        return replicaId.vm().equals(limit.vm()) && !replicaId.epoch().isAfter(limit.epoch());
     }
 
     /** Starts every queued VM for which a slot is free. */
     public Transition<StartQueue, StartReplica> dispatch(Duration now) {
-        var started = new ArrayList<>(dispatched);
+        var newDispatched = new ArrayList<>(dispatched);
         var stillWaiting = new ArrayList<StartReplica>();
         var toStart = new ArrayList<StartReplica>();
         for (var command : waiting) {
-            if (mayStart(command, started, now)) {
-                started.removeIf(start -> start.runRight().vm().equals(command.runRight().vm()));
-                started.add(
+            if (mayStart(command, newDispatched, now)) {
+                newDispatched.removeIf(start -> start.replicaId().vm().equals(command.replicaId().vm()));
+                newDispatched.add(
                         new DispatchedStart(
-                                command.runRight(), priority(command), now.plus(SLOT_TIMEOUT)));
+                                command.replicaId(), priority(command), now.plus(SLOT_TIMEOUT)));
                 toStart.add(command);
             } else {
                 stillWaiting.add(command);
             }
         }
-        return new Transition<>(new StartQueue(concurrency, started, stillWaiting), toStart);
+        return new Transition<>(new StartQueue(concurrency, newDispatched, stillWaiting), toStart);
     }
 
     /**
      * Lower-priority starts that are already in progress do not delay a more important VM, unless
      * the server would be overloaded.
      */
-    private boolean mayStart(StartReplica command, List<DispatchedStart> started, Duration now) {
+    private boolean mayStart(StartReplica command, List<DispatchedStart> dispatchedStarts, Duration now) {
         var activeStarts =
-                started.stream().filter(start -> start.slotExpiresAt().compareTo(now) > 0).toList();
+                dispatchedStarts.stream().filter(start -> start.slotExpiresAt().compareTo(now) > 0).toList();
         return activeStarts.size() < 2 * concurrency
                 && activeStarts.stream()
                                 .filter(start -> start.priority() >= priority(command))
@@ -142,7 +142,7 @@ public record StartQueue(
     /** Returns the 1-based queue position of each waiting VM. */
     public Map<VmName, Integer> positions() {
         var positions = new HashMap<VmName, Integer>();
-        waiting.forEach(command -> positions.put(command.runRight().vm(), positions.size() + 1));
+        waiting.forEach(command -> positions.put(command.replicaId().vm(), positions.size() + 1));
         return positions;
     }
 }

@@ -11,4 +11,4 @@ import dev.belay.model.WireName;
  * @param tunnelId chosen at random for each failover, so that it cannot be guessed
  */
 public record UplinkFailover(
-        String bridge, ServerName from, ServerName through, @WireName("number") int tunnelId) {}
+        String bridge, @WireName("from") ServerName uplinkBorrower, @WireName("through") ServerName uplinkLender, @WireName("number") int tunnelId) {}

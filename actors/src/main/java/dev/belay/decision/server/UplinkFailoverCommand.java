@@ -28,9 +28,9 @@ public sealed interface UplinkFailoverCommand {
     record ReleaseUplink(UplinkFailover failover) implements UplinkFailoverCommand {}
 
     /** Opens the lender's end of the tunnel, and notifies the requesting server. */
-    record Lend(UplinkFailover failover) implements UplinkFailoverCommand {}
+    record LendUplink(UplinkFailover failover) implements UplinkFailoverCommand {}
 
-    record EndLoan(UplinkFailover failover) implements UplinkFailoverCommand {}
+    record StopLendingUplink(UplinkFailover failover) implements UplinkFailoverCommand {}
 
     record Refuse(UplinkFailover failover, String reason) implements UplinkFailoverCommand {}
 }

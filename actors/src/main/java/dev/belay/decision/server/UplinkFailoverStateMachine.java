@@ -77,7 +77,7 @@ public final class UplinkFailoverStateMachine {
     private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRequesting(
             Requesting state, UplinkFailoverInput input) {
         return switch (input) {
-            case UplinkPolled poll when !canFailOver(poll.uplink()) -> {
+            case UplinkPolled poll when !isUnhealthyAndCanFailOver(poll.uplink()) -> {
                 var commands = new ArrayList<UplinkFailoverCommand>();
                 commands.add(new RestoreGuestRoute(poll.uplink().bridge()));
                 state.pendingRequest().map(ReleaseUplink::new).ifPresent(commands::add);
@@ -90,7 +90,7 @@ public final class UplinkFailoverStateMachine {
                 var timedOutRequest = state.pendingRequest().get();
                 var next =
                         requestFromNextServer(
-                                poll, withServer(state.triedServers(), timedOutRequest.through()));
+                                poll, withServer(state.triedServers(), timedOutRequest.uplinkLender()));
                 yield withCommand(next, new ReleaseUplink(timedOutRequest));
             }
             // Do not time out on the first poll, which may come right after the request.
@@ -116,7 +116,7 @@ public final class UplinkFailoverStateMachine {
                             new Requesting(
                                     Optional.empty(),
                                     0,
-                                    withServer(state.triedServers(), failover.through())));
+                                    withServer(state.triedServers(), failover.uplinkLender())));
             case UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
     }
@@ -124,28 +124,28 @@ public final class UplinkFailoverStateMachine {
     private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRerouted(
             Rerouted state, UplinkFailoverInput input, int failbackPolls) {
         return switch (input) {
-            case UplinkPolled poll -> whenRerouted(state, poll, failbackPolls);
+            case UplinkPolled poll -> onPollWhileRerouted(state, poll, failbackPolls);
             case UplinkFailoverInput.Opened(var failover) when failover.equals(state.failover()) ->
-                    Transition.of(new Rerouted(state.failover(), 0, state.idlePolls()));
+                    Transition.of(new Rerouted(state.failover(), 0, state.pollsSinceNeeded()));
             case UplinkFailoverInput.Opened(var failover) ->
                     Transition.of(state, new ReleaseUplink(failover));
             case UplinkFailoverInput.Refused(var failover) when failover.equals(state.failover()) ->
-                    Transition.of(new Requesting(Optional.empty(), 0, Set.of(failover.through())));
+                    Transition.of(new Requesting(Optional.empty(), 0, Set.of(failover.uplinkLender())));
             case UplinkFailoverInput.Refused _ -> Transition.of(state);
         };
     }
 
-    private static Transition<UplinkFailoverState, UplinkFailoverCommand> whenRerouted(
+    private static Transition<UplinkFailoverState, UplinkFailoverCommand> onPollWhileRerouted(
             Rerouted state, UplinkPolled poll, int failbackPolls) {
         var uplink = poll.uplink();
         boolean isHealthy = uplink.health() == Health.HEALTHY;
-        int idlePolls =
+        int pollsSinceNeeded =
                 isHealthy || !uplink.hasGuests()
-                        ? state.idlePolls() + (poll.periodic() ? 1 : 0)
+                        ? state.pollsSinceNeeded() + (poll.periodic() ? 1 : 0)
                         : 0;
         int unansweredPolls = state.unansweredPolls() + (poll.periodic() ? 1 : 0);
         if (uplink.failoverBlocker().isPresent()
-                || idlePolls >= failbackPolls
+                || pollsSinceNeeded >= failbackPolls
                 || (isHealthy && unansweredPolls > MAX_UNANSWERED_POLLS)) {
             return Transition.of(
                     new Direct(),
@@ -154,10 +154,10 @@ public final class UplinkFailoverStateMachine {
         }
         if (unansweredPolls > MAX_UNANSWERED_POLLS) {
             return withCommand(
-                    requestFromNextServer(poll, Set.of(state.failover().through())),
+                    requestFromNextServer(poll, Set.of(state.failover().uplinkLender())),
                     new ReleaseUplink(state.failover()));
         }
-        var next = new Rerouted(state.failover(), unansweredPolls, idlePolls);
+        var next = new Rerouted(state.failover(), unansweredPolls, pollsSinceNeeded);
         return poll.periodic()
                 ? Transition.of(
                         next,
@@ -167,14 +167,14 @@ public final class UplinkFailoverStateMachine {
     }
 
     private static boolean needsFailover(Uplink uplink) {
-        return canFailOver(uplink) && uplink.hasGuests();
+        return isUnhealthyAndCanFailOver(uplink) && uplink.hasGuests();
     }
 
     /**
      * Ignores whether the bridge has guests, because a guest briefly belongs to no bridge while it
      * is being rerouted.
      */
-    private static boolean canFailOver(Uplink uplink) {
+    private static boolean isUnhealthyAndCanFailOver(Uplink uplink) {
         return (uplink.health() == Health.FAILED || uplink.health() == Health.DEGRADED)
                 && uplink.failoverBlocker().isEmpty();
     }

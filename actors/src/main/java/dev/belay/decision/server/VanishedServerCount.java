@@ -39,8 +39,8 @@ public record VanishedServerCount(int vanished, int total) {
             if (other.getKey().equals(lostServer)) {
                 continue;
             }
-            if (other.getValue().vanishedWith(lostAt, now, window)
-                    && mayHaveVanished(states.get(other.getKey()), other.getValue())) {
+            if (other.getValue().vanishedAtAboutSameTime(lostAt, now, window)
+                    && isAbsenceSignificant(states.get(other.getKey()), other.getValue())) {
                 vanished++;
             } else if (other.getValue().unresponsiveSince().isEmpty()) {
                 responding++;
@@ -53,8 +53,8 @@ public record VanishedServerCount(int vanished, int total) {
      * Excludes servers that never joined, or were fenced before this node saw them. Their absence
      * is no evidence about this node's connectivity.
      */
-    private static boolean mayHaveVanished(@Nullable ServerState state, ServerLiveness liveness) {
-        return (state != null && ServerState.live(state).isPresent())
-                || (state instanceof ServerState.Registered && liveness.everUp());
+    private static boolean isAbsenceSignificant(@Nullable ServerState state, ServerLiveness liveness) {
+        return (state != null && ServerState.asLive(state).isPresent())
+                || (state instanceof ServerState.Registered && liveness.wasEverUp());
     }
 }

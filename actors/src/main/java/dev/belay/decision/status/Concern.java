@@ -77,7 +77,7 @@ public record Concern(
     }
 
     /** Returns the ID of the concern that a VM's disk copies differ. */
-    public static String copiesDifferId(VmName vm) {
+    public static String diskMismatchId(VmName vm) {
         return "copies/" + vm;
     }
 

@@ -32,37 +32,37 @@ final class Concerns {
         var impairedVms =
                 cluster.vms().stream()
                         .filter(vm ->
-                                isImpaired(conditions.getOrDefault(name(vm), VmCondition.OFF)))
+                                isImpaired(conditions.getOrDefault(vmName(vm), VmCondition.OFF)))
                         .toList();
         var explainedVms = new HashSet<VmName>();
         var concerns = new ArrayList<Concern>();
-        for (var cause : causes(cluster)) {
+        for (var cause : findRootCauses(cluster)) {
             var affectedVms = cause.affectedVms(impairedVms, view);
-            affectedVms.forEach(vm -> explainedVms.add(name(vm)));
+            affectedVms.forEach(vm -> explainedVms.add(vmName(vm)));
             concerns.add(cause.toConcern(affectedVms, conditions, view));
         }
         var unexplainedVms =
-                impairedVms.stream().filter(vm -> !explainedVms.contains(name(vm))).toList();
+                impairedVms.stream().filter(vm -> !explainedVms.contains(vmName(vm))).toList();
         concerns.addAll(VmConcerns.of(unexplainedVms, conditions, view));
         cluster.failingBackups().forEach(plan -> concerns.add(BackupConcern.of(plan, conditions)));
         concerns.addAll(cluster.notices());
         concerns.addAll(VmConcerns.libvirtEditConcerns(cluster.vms(), view));
         RebalancePlanner.antiAffinityConcern(cluster).ifPresent(concerns::add);
         cluster.vms().stream()
-                .filter(vm -> conditions.get(name(vm)) == VmCondition.STOPPING)
+                .filter(vm -> conditions.get(vmName(vm)) == VmCondition.STOPPING)
                 .forEach(vm -> concerns.add(VmConcerns.shutdownConcern(vm, view)));
         return concerns.stream().sorted(WORST_FIRST).toList();
     }
 
     private static boolean isImpaired(VmCondition condition) {
-        return condition.isWanted() && condition != VmCondition.PROTECTED;
+        return condition.shouldBeRunning() && condition != VmCondition.PROTECTED;
     }
 
-    private static VmName name(Present vm) {
-        return vm.name();
+    private static VmName vmName(Present state) {
+        return state.name();
     }
 
-    private static List<RootCause> causes(ObservedCluster cluster) {
+    private static List<RootCause> findRootCauses(ObservedCluster cluster) {
         var causes = new ArrayList<RootCause>();
         quorumLossCause(cluster).ifPresent(causes::add);
         cluster.view()
@@ -80,7 +80,7 @@ final class Concerns {
                                                 period.requestedBy(),
                                                 period.reason()),
                                 "When you are done, run: belay arm",
-                                ClusterView::asArmed,
+                                ClusterView::withFailoverEnabled,
                                 Optional.empty()))
                 .ifPresent(causes::add);
         cluster.nodes().forEach(node -> causes.addAll(NodeConcerns.of(node, cluster.view())));
@@ -90,12 +90,12 @@ final class Concerns {
 
     /** Anonymous access is not urgent, because it is a deliberate choice rather than a failure. */
     private static Optional<RootCause> anonymousAccessCause(ObservedCluster cluster) {
-        var openNodes =
+        var nodeNames =
                 cluster.nodes().stream()
                         .filter(ObservedNode::allowsAnonymousAccess)
                         .map(node -> node.name().value())
                         .toList();
-        return openNodes.isEmpty()
+        return nodeNames.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
                         new RootCause(
@@ -105,14 +105,14 @@ final class Concerns {
                                 Optional.empty(),
                                 "The API does not require authentication",
                                 "Anyone who can reach the API (on %s) can stop or delete any VM without a token."
-                                        .formatted(String.join(", ", openNodes)),
+                                        .formatted(String.join(", ", nodeNames)),
                                 "Create a user with belay user add, or set belay.http.token-file.",
                                 view -> view,
                                 Optional.empty()));
     }
 
     private static Optional<RootCause> quorumLossCause(ObservedCluster cluster) {
-        var quorum = cluster.view().votes();
+        var quorum = cluster.view().quorum();
         if (cluster.isCurrent() && quorum.hasQuorum()) {
             return Optional.empty();
         }

@@ -16,7 +16,7 @@ import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.UnreachablePairs;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
@@ -28,7 +28,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.ProtectionLevel;
@@ -51,9 +51,9 @@ public final class FailureForecaster {
             Comparator.comparingInt((Present vm) -> -vm.spec().priority())
                     .thenComparing(vm -> vm.name().value());
 
-    private final ObservedNode node;
+    private final ObservedNode failedNode;
     private final ObservedCluster cluster;
-    private final Instant at;
+    private final Instant now;
     private final Map<VmName, List<VmInput>> notificationsByVm = new HashMap<>();
     private final Optional<Long> longestRestartMs;
     private final Optional<Long> longestTakeoverMs;
@@ -61,10 +61,10 @@ public final class FailureForecaster {
     /** The cluster after the failure. Its free memory shrinks as VMs are placed. */
     private ClusterView simulatedView;
 
-    private FailureForecaster(ObservedNode node, ObservedCluster cluster, Instant at) {
-        this.node = node;
+    private FailureForecaster(ObservedNode failedNode, ObservedCluster cluster, Instant now) {
+        this.failedNode = failedNode;
         this.cluster = cluster;
-        this.at = at;
+        this.now = now;
         simulatedView = cluster.view();
         longestRestartMs = longestFailoverMs(cluster, false);
         longestTakeoverMs = longestFailoverMs(cluster, true);
@@ -73,10 +73,10 @@ public final class FailureForecaster {
     /**
      * Returns the forecast for the failure of the given node.
      *
-     * @param at wall-clock time, which does not affect any decision
+     * @param now wall-clock time, which does not affect any decision
      */
-    public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant at) {
-        var quorum = cluster.view().votes();
+    public static Forecast forecast(ObservedNode node, ObservedCluster cluster, Instant now) {
+        var quorum = cluster.view().quorum();
         if (node.status().isLost()) {
             return Forecast.alreadyDown(node.name(), node.explanation());
         }
@@ -86,15 +86,15 @@ public final class FailureForecaster {
                     node.name(), quorumWarning.get(), pausedVmForecasts(cluster));
         }
         return Forecast.of(
-                node.name(), new FailureForecaster(node, cluster, at).forecastAffectedVms());
+                node.name(), new FailureForecaster(node, cluster, now).forecastAffectedVms());
     }
 
     private static List<VmForecast> pausedVmForecasts(ObservedCluster cluster) {
         return cluster.vms().stream()
-                .filter(vm -> vm.vm().shouldRun())
-                .map(vm ->
+                .filter(vmState -> vmState.vm().shouldRun())
+                .map(vmState ->
                         new VmForecast(
-                                vm.name(),
+                                vmState.name(),
                                 Outcome.STANDS_STILL,
                                 Optional.empty(),
                                 Optional.empty(),
@@ -106,28 +106,28 @@ public final class FailureForecaster {
     private List<VmForecast> forecastAffectedVms() {
         simulateServerFailure();
         return cluster.vms().stream()
-                .filter(vm -> vm.vm().shouldRun() && isAffected(vm))
+                .filter(vmState -> vmState.vm().shouldRun() && isAffected(vmState))
                 .sorted(PLACEMENT_ORDER)
                 .map(this::forecastVm)
                 .toList();
     }
 
-    private boolean isAffected(Present vm) {
-        return isOnFailedNode(RunRights.current(vm)) || isOnFailedNode(RunRights.secondary(vm));
+    private boolean isAffected(Present vmState) {
+        return isOnFailedNode(ReplicaIds.current(vmState)) || isOnFailedNode(ReplicaIds.secondary(vmState));
     }
 
-    private boolean isOnFailedNode(Optional<RunRight> runRight) {
-        return runRight.filter(replica -> replica.server().equals(node.name())).isPresent();
+    private boolean isOnFailedNode(Optional<ReplicaId> replicaId) {
+        return replicaId.filter(replica -> replica.server().equals(failedNode.name())).isPresent();
     }
 
     /** Runs the server's state machine through a failure, and collects its notifications to VMs. */
     private void simulateServerFailure() {
-        var state = node.state();
+        var state = failedNode.state();
         var incarnation =
                 state instanceof ServerState.Registered registered
                         ? registered.server().incarnation()
                         : Incarnation.NONE;
-        var lostInput = lostInput(incarnation);
+        var lostInput = createLostInput(incarnation);
         for (var serverInput :
                 List.of(
                         lostInput,
@@ -135,10 +135,10 @@ public final class FailureForecaster {
                                 incarnation, lostInput.suspicionId(), "", Optional.of(lostInput)),
                         new ServerInput.LeaseExpired(
                                 incarnation,
-                                ServerAction.AwaitLeaseExpiry.FENCED,
+                                ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                                 "lease expired",
                                 Optional.empty()))) {
-            if (ServerStateMachine.decide(node.name(), state, at, serverInput)
+            if (ServerStateMachine.decide(failedNode.name(), state, now, serverInput)
                     instanceof Accepted<ServerEvent, ServerAction>(var events, var actions)) {
                 for (var event : events) {
                     state = ServerEventApplier.apply(state, event);
@@ -153,18 +153,18 @@ public final class FailureForecaster {
         simulatedView = viewAfterFailure(state);
     }
 
-    private ServerInput.Lost lostInput(Incarnation incarnation) {
+    private ServerInput.Lost createLostInput(Incarnation incarnation) {
         var otherServers =
                 cluster.view().servers().stream()
-                        .filter(server -> server.live() && !server.name().equals(node.name()))
+                        .filter(server -> server.live() && !server.name().equals(failedNode.name()))
                         .toList();
-        long responding = otherServers.stream().filter(ServerView::acceptsWork).count();
-        int vanished = 1 + otherServers.size() - (int) responding;
+        long respondingCount = otherServers.stream().filter(ServerView::acceptsWork).count();
+        int unresponsiveCount = 1 + otherServers.size() - (int) respondingCount;
         return new ServerInput.Lost(
                 incarnation,
                 List.of(),
-                vanished,
-                vanished + (int) responding,
+                unresponsiveCount,
+                unresponsiveCount + (int) respondingCount,
                 cluster.view().disarmPeriod().isEmpty(),
                 isFencingFutile(),
                 ServerInput.FencingMode.AFTER_LEASE_EXPIRY,
@@ -174,7 +174,7 @@ public final class FailureForecaster {
     private boolean isFencingFutile() {
         var states = new HashMap<VmName, VmState>();
         cluster.vms().forEach(vm -> states.put(vm.name(), vm));
-        return ServerState.live(node.state())
+        return ServerState.asLive(failedNode.state())
                 .filter(live ->
                         UnreachablePairs.hostsOnlyUnreachablePairs(
                                 live,
@@ -183,17 +183,17 @@ public final class FailureForecaster {
                 .isPresent();
     }
 
-    private boolean isResponding(RunRight member) {
+    private boolean isResponding(ReplicaId member) {
         return cluster.view().server(member.server()).filter(ServerView::acceptsWork).isPresent();
     }
 
     private ClusterView viewAfterFailure(ServerState state) {
-        boolean isFenced = ServerState.live(state).isEmpty();
+        boolean isFenced = ServerState.asLive(state).isEmpty();
         return cluster.view()
-                .server(node.name())
+                .server(failedNode.name())
                 .map(server ->
                         cluster.view()
-                                .with(
+                                .withServer(
                                         server.withLive(!isFenced)
                                                 .withReachable(false)
                                                 .withFencingSuspended(
@@ -202,46 +202,46 @@ public final class FailureForecaster {
                                                                         .isPresent())
                                                 .withFreeMiB(0)))
                 .orElse(cluster.view())
-                .with(Map.<VmName, ClusterView.Shortage>of())
-                .with(cluster.view().votes().withResponding(node.name(), false));
+                .withShortages(Map.<VmName, ClusterView.Shortage>of())
+                .withQuorum(cluster.view().quorum().withResponding(failedNode.name(), false));
     }
 
-    private VmForecast forecastVm(Present vm) {
-        var name = vm.name();
-        VmState next = vm;
+    private VmForecast forecastVm(Present vmState) {
+        var name = vmState.name();
+        VmState next = vmState;
         // The surviving member of a lockstep pair detects the failure first.
-        if (vm instanceof Lockstep pair) {
+        if (vmState instanceof Lockstep pair) {
             var failedMember =
                     isOnFailedNode(Optional.of(pair.primary())) ? pair.primary() : pair.secondary();
             var survivor = failedMember.equals(pair.primary()) ? pair.secondary() : pair.primary();
             if (isResponding(survivor)) {
                 next =
-                        step(
+                        applyInput(
                                 next,
                                 new VmInput.PeerLost(survivor, failedMember, "its server is down"));
             }
         }
         for (var input : notificationsByVm.getOrDefault(name, List.of())) {
-            next = step(next, input);
+            next = applyInput(next, input);
         }
         boolean waitsForDependencies =
                 next instanceof VmState.Waiting
-                        && !StartOrder.pendingDependencies(vm.spec(), simulatedView).isEmpty();
+                        && !StartOrder.pendingDependencies(vmState.spec(), simulatedView).isEmpty();
         if (waitsForDependencies) {
-            next = step(next, new VmInput.PriorityWaitElapsed(vm.vm().epoch()));
+            next = applyInput(next, new VmInput.PriorityWaitElapsed(vmState.vm().epoch()));
         }
         boolean restarts = next instanceof Placing;
         next = simulateServerReplies(next);
         var finalServer =
-                RunRights.current(next)
-                        .map(RunRight::server)
-                        .filter(server -> !server.equals(node.name()));
+                ReplicaIds.current(next)
+                        .map(ReplicaId::server)
+                        .filter(server -> !server.equals(failedNode.name()));
         var outcome =
                 finalServer.isEmpty()
                         ? Outcome.STAYS_DOWN
                         : restarts
                                 ? Outcome.BOOTS
-                                : isOnFailedNode(RunRights.current(vm))
+                                : isOnFailedNode(ReplicaIds.current(vmState))
                                         ? Outcome.TAKEN_OVER
                                         : Outcome.RUNS_ON;
         return new VmForecast(
@@ -258,10 +258,10 @@ public final class FailureForecaster {
                                                 ? StartOrder.BOOT_TIME.toMillis()
                                                 : 0)),
                 VmExplanation.of(next, simulatedView)
-                        + remarks(vm.spec(), finalServer, restarts && waitsForDependencies));
+                        + placementNotes(vmState.spec(), finalServer, restarts && waitsForDependencies));
     }
 
-    private String remarks(
+    private String placementNotes(
             VmSpec spec, Optional<ServerName> finalServer, boolean waitsForDependencies) {
         return (waitsForDependencies ? " It first waits for the VMs that start before it." : "")
                 + (finalServer
@@ -278,7 +278,7 @@ public final class FailureForecaster {
         if (next instanceof Placing placing) {
             var target = simulatedView.server(placing.candidate()).orElseThrow();
             next =
-                    step(
+                    applyInput(
                             next,
                             new VmInput.Reserved(
                                     target.name(),
@@ -286,27 +286,27 @@ public final class FailureForecaster {
                                     placing.vm().epoch().next()));
             simulatedView =
                     simulatedView
-                            .with(
+                            .withServer(
                                     target.withFreeMemory(
                                             target.freeMiB() - placing.spec().memoryMiB()))
-                            .withBooting(placing.name(), target.name());
+                            .withVmBootingOn(placing.name(), target.name());
         }
         if (next instanceof Starting starting) {
-            next = step(next, new VmInput.ReplicaStarted(starting.runRight(), "", List.of()));
+            next = applyInput(next, new VmInput.ReplicaStarted(starting.replicaId(), "", List.of()));
         }
-        if (next instanceof GoingSolo solo) {
-            simulatedView = simulatedView.withMigrated(solo.winner().vm(), solo.winner().server());
-            next = step(next, new VmInput.SoloDone(solo.winner(), solo.loser(), List.of()));
+        if (next instanceof GoingSolo goingSolo) {
+            simulatedView = simulatedView.withVmMigratedTo(goingSolo.winner().vm(), goingSolo.winner().server());
+            next = applyInput(next, new VmInput.SoloDone(goingSolo.winner(), goingSolo.loser(), List.of()));
         }
         // Skip the delay that precedes the search for a new second server.
         return next instanceof Running running && running.vm().needsSecondServer()
-                ? step(next, new VmInput.BackOffElapsed(running.vm().epoch()))
+                ? applyInput(next, new VmInput.BackOffElapsed(running.vm().epoch()))
                 : next;
     }
 
-    private VmState step(VmState state, VmInput input) {
+    private VmState applyInput(VmState state, VmInput input) {
         var next = state;
-        if (VmStateMachine.decide(state, new VmDecisionContext(at, "what if", simulatedView), input)
+        if (VmStateMachine.decide(state, new VmDecisionContext(now, "what if", simulatedView), input)
                 instanceof Accepted<VmEvent, ?>(var events, var _)) {
             for (var event : events) {
                 next = VmEventHandler.apply(next, event);
@@ -333,7 +333,7 @@ public final class FailureForecaster {
         return cluster.vms().stream()
                 .map(Present::vm)
                 .filter(vm -> (vm.spec().level() == ProtectionLevel.SYSTEM) == forLockstepVms)
-                .flatMap(vm -> vm.reports().stream())
+                .flatMap(vm -> vm.failoverReports().stream())
                 .filter(report ->
                         !report.isPlanned()
                                 && report.to().filter(to -> !to.equals(report.from())).isPresent())

@@ -65,7 +65,7 @@ public record Forecast(
                                 server,
                                 downVms.isEmpty()
                                         ? "all VMs keep running or recover"
-                                        : Phrases.list(downVms)
+                                        : Phrases.joinNames(downVms)
                                                 + (downVms.size() == 1 ? " stays" : " stay")
                                                 + " down"),
                 shortSummary(downVms.size(), restartCount),

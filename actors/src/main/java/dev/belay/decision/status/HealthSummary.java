@@ -27,7 +27,7 @@ public record HealthSummary(
     }
 
     public static HealthSummary of(ObservedCluster cluster) {
-        return of(cluster, cluster.conditions());
+        return of(cluster, cluster.vmConditions());
     }
 
     /** Builds the summary from VM conditions that the caller has already computed. */
@@ -38,7 +38,7 @@ public record HealthSummary(
                         .filter(vm -> vm.getValue().isDown())
                         .map(Map.Entry::getKey)
                         .toList();
-        long activeCount = conditions.values().stream().filter(VmCondition::isWanted).count();
+        long activeCount = conditions.values().stream().filter(VmCondition::shouldBeRunning).count();
         var stoppingVms =
                 conditions.keySet().stream()
                         .filter(vm -> conditions.get(vm) == VmCondition.STOPPING)
@@ -90,7 +90,7 @@ public record HealthSummary(
         var downConditions = conditions.stream().filter(VmCondition::isDown).distinct().toList();
         return "%s %s %s"
                 .formatted(
-                        Phrases.list(downVms),
+                        Phrases.joinNames(downVms),
                         Phrases.isOrAre(downVms),
                         VmConcerns.describe(
                                 downConditions.size() == 1
@@ -102,7 +102,7 @@ public record HealthSummary(
             long activeCount, long unprotectedCount, long problemCount, List<VmName> stoppingVms) {
         if (!stoppingVms.isEmpty() && unprotectedCount == 0) {
             return "%s %s shutting down"
-                    .formatted(Phrases.list(stoppingVms), Phrases.isOrAre(stoppingVms));
+                    .formatted(Phrases.joinNames(stoppingVms), Phrases.isOrAre(stoppingVms));
         }
         if (activeCount == 0) {
             return "No VMs are set to run";
@@ -125,12 +125,12 @@ public record HealthSummary(
     }
 
     private static String describeScope(ObservedCluster cluster, long activeCount) {
-        long servers = cluster.nodes().stream().filter(ObservedNode::isServer).count();
+        long serverCount = cluster.nodes().stream().filter(ObservedNode::isServer).count();
         long stoppedCount = cluster.vms().size() - activeCount;
         return "%s, %s%s"
                 .formatted(
                         Phrases.count(activeCount, "VM"),
-                        Phrases.count(servers, "server"),
+                        Phrases.count(serverCount, "server"),
                         stoppedCount == 0
                                 ? ""
                                 : ", plus " + Phrases.count(stoppedCount, "stopped VM"));

@@ -38,7 +38,7 @@ final class NodeConcerns {
         return concerns.causes;
     }
 
-    private void add(
+    private void addCause(
             Kind kind,
             String subject,
             Urgency urgency,
@@ -70,7 +70,7 @@ final class NodeConcerns {
                                 : "Witness %s is not responding",
                         "Restart the witness or fix its network connection.",
                         currentView ->
-                                currentView.with(currentView.votes().withResponding(name, true)));
+                                currentView.withQuorum(currentView.quorum().withResponding(name, true)));
             }
             return;
         }
@@ -133,12 +133,12 @@ final class NodeConcerns {
     private ClusterView withNodeRecovered(ClusterView view) {
         // Clear the capacity shortages, because they were computed without this server.
         return withServerChanged(view, ServerView::asRecovered)
-                .with(Map.<VmName, ClusterView.Shortage>of())
-                .with(view.votes().withResponding(node.name(), true));
+                .withShortages(Map.<VmName, ClusterView.Shortage>of())
+                .withQuorum(view.quorum().withResponding(node.name(), true));
     }
 
     private ClusterView withServerChanged(ClusterView view, UnaryOperator<ServerView> change) {
-        return view.server(node.name()).map(server -> view.with(change.apply(server))).orElse(view);
+        return view.server(node.name()).map(server -> view.withServer(change.apply(server))).orElse(view);
     }
 
     private void addStatusCause(
@@ -171,7 +171,7 @@ final class NodeConcerns {
     }
 
     private void addComponentCause(Component component) {
-        add(
+        addCause(
                 Kind.COMPONENT,
                 "%s/%s/%s".formatted(node.name(), component.kind(), component.name()),
                 Urgency.SOON,
@@ -198,7 +198,7 @@ final class NodeConcerns {
                         .filter(other -> name.value().compareTo(other) < 0)
                         .collect(joining(", "));
         if (!unreachablePeers.isEmpty()) {
-            add(
+            addCause(
                     Kind.NETWORK,
                     name.value(),
                     Urgency.SOON,
@@ -208,7 +208,7 @@ final class NodeConcerns {
         }
         node.clockOffset()
                 .ifPresent(offset ->
-                        add(
+                        addCause(
                                 Kind.CLOCK,
                                 name.value(),
                                 Urgency.SOON,
@@ -220,7 +220,7 @@ final class NodeConcerns {
                                 "Synchronize the clocks with NTP."));
         node.fenceAgentProblem()
                 .ifPresent(explanation ->
-                        add(
+                        addCause(
                                 Kind.FENCE_AGENT,
                                 name.value(),
                                 Urgency.SOON,
@@ -231,19 +231,19 @@ final class NodeConcerns {
     }
 
     private void addDrillCause(DrillPlan.LastDrill drill) {
-        boolean isRefused = drill.verdict() == DrillPlan.Verdict.REFUSED;
+        boolean wasRefused = drill.verdict() == DrillPlan.Verdict.REFUSED;
         causes.add(
                 new RootCause(
                         Kind.DRILL,
                         node.name().value(),
                         Urgency.SOON,
                         Optional.of(drill.at()),
-                        (isRefused
+                        (wasRefused
                                         ? "The drill on %s could not run"
                                         : "The last drill on %s did not go as predicted")
                                 .formatted(node.name()),
                         ServerExplanation.asSentence(drill.result()),
-                        (isRefused
+                        (wasRefused
                                         ? "Fix the cause, then run: belay drill %s"
                                         : "Review the timeline with belay vm failovers <name>. Fix the cause, then run: belay drill %s")
                                 .formatted(node.name()),

@@ -32,9 +32,9 @@ public record ObservedCluster(
         failingBackups = List.copyOf(failingBackups);
     }
 
-    public Map<VmName, VmCondition> conditions() {
+    public Map<VmName, VmCondition> vmConditions() {
         var result = new LinkedHashMap<VmName, VmCondition>();
-        vms.forEach(vm -> result.put(vm.name(), VmCondition.of(vm, view)));
+        vms.forEach(state -> result.put(state.name(), VmCondition.of(state, view)));
         return result;
     }
 }

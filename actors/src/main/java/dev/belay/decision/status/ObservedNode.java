@@ -71,7 +71,7 @@ public record ObservedNode(
     }
 
     public List<Component> unhealthyComponents() {
-        return ServerState.live(state).map(ServerState.Live::components).orElse(List.of()).stream()
+        return ServerState.asLive(state).map(ServerState.Live::components).orElse(List.of()).stream()
                 .filter(Component::isUnhealthy)
                 .toList();
     }

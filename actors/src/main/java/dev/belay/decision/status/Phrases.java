@@ -15,7 +15,7 @@ public final class Phrases {
     }
 
     /** Joins the names and abbreviates a long list, as in "a, b, c, d and 3 more". */
-    public static String list(List<VmName> vms) {
+    public static String joinNames(List<VmName> vms) {
         boolean showAll = vms.size() <= MAX_LISTED_NAMES + 1;
         var names = new ArrayList<>(vms.stream().map(VmName::value).toList());
         if (!showAll) {

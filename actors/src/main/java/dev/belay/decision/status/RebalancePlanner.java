@@ -7,9 +7,9 @@ import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.lifecycle.VmDecisionContext;
 import dev.belay.decision.vm.lifecycle.VmStateMachine;
 import dev.belay.decision.vm.placement.ServerEligibility;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -32,60 +32,60 @@ public final class RebalancePlanner {
             VmName vm, ServerName from, ServerName to, @WireName("why") String reason) {}
 
     private final List<ProposedMigration> migrations = new ArrayList<>();
-    private final Instant at;
+    private final Instant now;
     private ClusterView view;
 
-    private RebalancePlanner(ClusterView view, Instant at) {
+    private RebalancePlanner(ClusterView view, Instant now) {
         this.view = view;
-        this.at = at;
+        this.now = now;
     }
 
     public static List<ProposedMigration> propose(
-            List<VmState.Present> vms, ClusterView view, Instant at) {
-        var planner = new RebalancePlanner(view, at);
+            List<VmState.Present> vms, ClusterView view, Instant now) {
+        var planner = new RebalancePlanner(view, now);
         var candidates =
                 vms.stream()
-                        .filter(vm ->
-                                vm instanceof VmState.Running || vm instanceof VmState.Lockstep)
-                        .filter(vm ->
-                                vm.vm().migrationTarget().isEmpty()
-                                        && VmExplanation.protection(vm, view)
+                        .filter(state ->
+                                state instanceof VmState.Running || state instanceof VmState.Lockstep)
+                        .filter(state ->
+                                state.vm().migrationTarget().isEmpty()
+                                        && VmExplanation.protection(state, view)
                                                 == VmExplanation.Protection.PROTECTED)
                         .sorted(
                                 Comparator.comparingInt(
-                                        (VmState.Present vm) -> -vm.spec().memoryMiB()))
+                                        (VmState.Present state) -> -state.spec().memoryMiB()))
                         .toList();
-        candidates.forEach(vm -> planner.considerMigration(vm, false));
+        candidates.forEach(state -> planner.considerMigration(state, false));
         // Skip lockstep VMs when balancing memory. They use memory on both of their servers,
         // regardless of which is the primary.
         candidates.stream()
                 .filter(VmState.Running.class::isInstance)
-                .forEach(vm -> planner.considerMigration(vm, true));
+                .forEach(state -> planner.considerMigration(state, true));
         return List.copyOf(planner.migrations);
     }
 
-    private void considerMigration(VmState.Present vm, boolean balanceMemory) {
-        var spec = vm.spec();
+    private void considerMigration(VmState.Present state, boolean balanceMemory) {
+        var spec = state.spec();
         if (migrations.size() >= MAX_MIGRATIONS
                 || migrations.stream().anyMatch(migration -> migration.vm().equals(spec.name()))) {
             return;
         }
-        var from = RunRights.current(vm).map(RunRight::server).flatMap(view::server).orElseThrow();
+        var from = ReplicaIds.current(state).map(ReplicaId::server).flatMap(view::server).orElseThrow();
         for (var to : ServerEligibility.rankServers(spec, view).toList()) {
             var reason = migrationReason(spec, from, to, balanceMemory);
             if (reason.isPresent()
                     && to.worstUnhealthyComponent(spec).isEmpty()
-                    && wouldAcceptMigration(vm, to.name())) {
+                    && wouldAcceptMigration(state, to.name())) {
                 migrations.add(
                         new ProposedMigration(spec.name(), from.name(), to.name(), reason.get()));
                 boolean targetHasSecondary =
-                        vm instanceof VmState.Lockstep pair
+                        state instanceof VmState.Lockstep pair
                                 && pair.secondary().server().equals(to.name());
                 int memoryMiB = targetHasSecondary ? 0 : spec.memoryMiB();
                 view =
-                        view.with(from.withFreeMemory(from.freeMiB() + memoryMiB))
-                                .with(to.withFreeMemory(to.freeMiB() - memoryMiB))
-                                .withMigrated(spec.name(), to.name());
+                        view.withServer(from.withFreeMemory(from.freeMiB() + memoryMiB))
+                                .withServer(to.withFreeMemory(to.freeMiB() - memoryMiB))
+                                .withVmMigratedTo(spec.name(), to.name());
                 return;
             }
         }
@@ -119,9 +119,9 @@ public final class RebalancePlanner {
                 : spec.placement().avoid().contains(server) ? 2 : 1;
     }
 
-    private boolean wouldAcceptMigration(VmState.Present vm, ServerName to) {
+    private boolean wouldAcceptMigration(VmState.Present state, ServerName to) {
         return VmStateMachine.decide(
-                        vm, new VmDecisionContext(at, "spread", view), new VmInput.Migrate(to))
+                        state, new VmDecisionContext(now, "spread", view), new VmInput.Migrate(to))
                 instanceof Decision.Accepted;
     }
 
@@ -132,13 +132,13 @@ public final class RebalancePlanner {
         var view = cluster.view();
         var colocatedVms =
                 cluster.vms().stream()
-                        .filter(vm -> vm.spec().placement().apart().isPresent())
-                        .filter(vm ->
-                                RunRights.current(vm)
-                                        .filter(runRight ->
-                                                hasBetterServer(vm.spec(), runRight.server(), view))
+                        .filter(state -> state.spec().placement().antiAffinityGroup().isPresent())
+                        .filter(state ->
+                                ReplicaIds.current(state)
+                                        .filter(replicaId ->
+                                                hasBetterServer(state.spec(), replicaId.server(), view))
                                         .isPresent())
-                        .map(vm -> vm.name())
+                        .map(state -> state.name())
                         .toList();
         return Optional.of(colocatedVms)
                 .filter(names -> !names.isEmpty())
@@ -150,7 +150,7 @@ public final class RebalancePlanner {
                                 Optional.empty(),
                                 "VMs that should stay apart share a server",
                                 "This affects %s. To separate them, run: belay spread"
-                                        .formatted(Phrases.list(names)),
+                                        .formatted(Phrases.joinNames(names)),
                                 "",
                                 List.of(),
                                 List.of()));

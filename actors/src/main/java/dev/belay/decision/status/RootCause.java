@@ -7,7 +7,7 @@ import dev.belay.decision.status.Concern.Kind;
 import dev.belay.decision.status.Concern.Urgency;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.placement.ServerEligibility;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Pairing;
@@ -15,7 +15,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.time.Instant;
@@ -55,40 +55,40 @@ record RootCause(
         var fixedView = simulateFix.apply(view);
         boolean fixChangesView = !fixedView.equals(view);
         return vms.stream()
-                .filter(vm ->
+                .filter(state ->
                         kind == Kind.VOTES
-                                || lostServer.filter(server -> hasReplicaOn(vm, server)).isPresent()
-                                || (fixChangesView && wouldImprove(vm, fixedView)))
+                                || lostServer.filter(server -> hasReplicaOn(state, server)).isPresent()
+                                || (fixChangesView && wouldImprove(state, fixedView)))
                 .toList();
     }
 
-    private boolean wouldImprove(Present vm, ClusterView fixedView) {
-        return VmCondition.of(vm, fixedView) == VmCondition.PROTECTED
-                || (vm instanceof Waiting
-                        && ServerEligibility.bestServerAllowingQuarantine(
-                                        vm.vm(), fixedView, List.of())
+    private boolean wouldImprove(Present state, ClusterView fixedView) {
+        return VmCondition.of(state, fixedView) == VmCondition.PROTECTED
+                || (state instanceof Waiting
+                        && ServerEligibility.bestServerIncludingQuarantined(
+                                        state.vm(), fixedView, List.of())
                                 .isPresent())
                 || lostServer
-                        .filter(server -> needsSecondServer(vm) && isAllowedOn(vm, server))
+                        .filter(server -> needsSecondServer(state) && isAllowedOn(state, server))
                         .isPresent();
     }
 
-    private static boolean hasReplicaOn(Present vm, ServerName server) {
-        return Stream.concat(RunRights.current(vm).stream(), RunRights.secondary(vm).stream())
-                .map(RunRight::server)
+    private static boolean hasReplicaOn(Present state, ServerName server) {
+        return Stream.concat(ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
+                .map(ReplicaId::server)
                 .anyMatch(server::equals);
     }
 
-    private static boolean needsSecondServer(Present vm) {
-        return switch (vm) {
+    private static boolean needsSecondServer(Present state) {
+        return switch (state) {
             case Pairing s -> s.purpose() != PairPurpose.MIGRATION;
             case Syncing s -> s.purpose() != PairPurpose.MIGRATION;
-            default -> vm.vm().needsSecondServer();
+            default -> state.vm().needsSecondServer();
         };
     }
 
-    private static boolean isAllowedOn(Present vm, ServerName server) {
-        return vm.spec().placement().allows(server);
+    private static boolean isAllowedOn(Present state, ServerName server) {
+        return state.spec().placement().allows(server);
     }
 
     Concern toConcern(
@@ -97,12 +97,12 @@ record RootCause(
         // root cause.
         var obstacles =
                 affected.stream()
-                        .filter(vm ->
+                        .filter(state ->
                                 kind != Kind.VOTES
-                                        && (vm instanceof VmState.BackingOff
-                                                || (vm instanceof Waiting && isStuck(vm))))
+                                        && (state instanceof VmState.BackingOff
+                                                || (state instanceof Waiting && isStuck(state))))
                         .limit(MAX_EXPLAINED_VMS)
-                        .map(vm -> " VM %s: %s".formatted(vm.name(), VmExplanation.of(vm, view)))
+                        .map(state -> " VM %s: %s".formatted(state.name(), VmExplanation.of(state, view)))
                         .collect(joining());
         return new Concern(
                 kind.name().toLowerCase(Locale.ROOT) + "/" + subject,
@@ -112,17 +112,17 @@ record RootCause(
                 title,
                 explanation + obstacles,
                 remedy,
-                vmNames(affected, conditions, true),
-                vmNames(affected, conditions, false));
+                vmNamesByDownStatus(affected, conditions, true),
+                vmNamesByDownStatus(affected, conditions, false));
     }
 
     /** Returns whether the VM cannot start until an operator has fixed this problem. */
-    private boolean isStuck(Present vm) {
-        return (vm instanceof Waiting waiting && !waiting.refusals().isEmpty())
-                || (vm instanceof FailingOver failingOver
+    private boolean isStuck(Present state) {
+        return (state instanceof Waiting waiting && !waiting.refusals().isEmpty())
+                || (state instanceof FailingOver failingOver
                         && lostServer
                                 .filter(server ->
-                                        failingOver.vm().isUpToDateOnlyOn(server)
+                                        failingOver.vm().hasUpToDateDisksOnlyOn(server)
                                                 || !failingOver
                                                         .vm()
                                                         .terminatingReplicas()
@@ -130,7 +130,7 @@ record RootCause(
                                 .isPresent());
     }
 
-    static List<VmName> vmNames(
+    static List<VmName> vmNamesByDownStatus(
             List<Present> vms, Map<VmName, VmCondition> conditions, boolean selectDown) {
         return vms.stream()
                 .map(vm -> vm.name())

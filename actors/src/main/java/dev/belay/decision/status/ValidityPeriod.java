@@ -13,16 +13,16 @@ import java.util.Optional;
  * of the period or the last two weeks, whichever is shorter.
  */
 public record ValidityPeriod(Instant start, Instant end) {
-    public static final String CERTIFICATE_ID_PREFIX = "certificate/";
+    public static final String CERTIFICATE_CONCERN_PREFIX = "certificate/";
 
     private static final Duration WARNING_PERIOD = Duration.ofDays(14);
 
     /** A token with at most this lifetime is meant to expire, so its expiry needs no attention. */
-    private static final Duration MAX_SHORT_LIVED_VALIDITY = Duration.ofDays(1);
+    private static final Duration SHORT_LIFETIME = Duration.ofDays(1);
 
-    public Optional<Concern> tokenConcern(String name, Instant now) {
+    public Optional<Concern> tokenExpiryConcern(String name, Instant now) {
         boolean needsAttention =
-                end.isAfter(start.plus(MAX_SHORT_LIVED_VALIDITY))
+                end.isAfter(start.plus(SHORT_LIFETIME))
                         && now.isBefore(end.plus(WARNING_PERIOD));
         return concern(
                 "token/" + name,
@@ -34,9 +34,9 @@ public record ValidityPeriod(Instant start, Instant end) {
                         + name);
     }
 
-    public Optional<Concern> certificateConcern(ServerName node, String remedy, Instant now) {
+    public Optional<Concern> certificateExpiryConcern(ServerName node, String remedy, Instant now) {
         return concern(
-                CERTIFICATE_ID_PREFIX + node,
+                CERTIFICATE_CONCERN_PREFIX + node,
                 "The TLS certificate of " + node,
                 true,
                 now,

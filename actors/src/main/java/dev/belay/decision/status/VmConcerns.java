@@ -38,63 +38,63 @@ final class VmConcerns {
     static List<Concern> of(
             List<Present> vms, Map<VmName, VmCondition> conditions, ClusterView view) {
         var vmsByExplanation = new LinkedHashMap<String, List<Present>>();
-        for (var vm : vms) {
+        for (var state : vms) {
             vmsByExplanation
-                    .computeIfAbsent(VmExplanation.of(vm, view), _ -> new ArrayList<>())
-                    .add(vm);
+                    .computeIfAbsent(VmExplanation.of(state, view), _ -> new ArrayList<>())
+                    .add(state);
         }
         return vmsByExplanation.entrySet().stream()
-                .map(entry -> concern(entry.getKey(), entry.getValue(), conditions))
+                .map(entry -> sharedConcern(entry.getKey(), entry.getValue(), conditions))
                 .toList();
     }
 
-    private static Concern concern(
+    private static Concern sharedConcern(
             String explanation, List<Present> vms, Map<VmName, VmCondition> conditions) {
-        var firstVm = vms.getFirst();
-        var names = vms.stream().map(vm -> vm.name()).toList();
+        var firstState = vms.getFirst();
+        var names = vms.stream().map(state -> state.name()).toList();
         var condition = conditions.getOrDefault(names.getFirst(), VmCondition.OFF);
-        var urgency = urgency(firstVm);
+        var urgency = urgency(firstState);
         return new Concern(
                 "vm/" + names.getFirst(),
                 Kind.VM,
                 urgency,
-                firstVm.vm().problem().map(Vm.Problem::since),
+                firstState.vm().problem().map(Vm.Problem::since),
                 "%s %s %s"
                         .formatted(
-                                Phrases.list(names), Phrases.isOrAre(names), describe(condition)),
+                                Phrases.joinNames(names), Phrases.isOrAre(names), describe(condition)),
                 explanation,
                 urgency == Urgency.NONE
                         ? ""
                         : "Check the VM's events: belay events " + names.getFirst(),
-                RootCause.vmNames(vms, conditions, true),
-                RootCause.vmNames(vms, conditions, false));
+                RootCause.vmNamesByDownStatus(vms, conditions, true),
+                RootCause.vmNamesByDownStatus(vms, conditions, false));
     }
 
     /** Reports VMs whose definition was edited directly in libvirt, bypassing Belay. */
     static List<Concern> libvirtEditConcerns(Collection<Present> vms, ClusterView view) {
         return vms.stream()
-                .map(vm -> vm.spec())
+                .map(state -> state.spec())
                 .flatMap(spec ->
-                        StartReadiness.notice(spec, view).stream()
-                                .map(edit ->
+                        StartReadiness.externalEditNotice(spec, view).stream()
+                                .map(notice ->
                                         Concern.notice(
                                                 "libvirt/" + spec.name(),
                                                 Kind.VM,
                                                 spec.name() + " was edited in libvirt",
                                                 "Belay still uses the previous definition.",
-                                                edit)))
+                                                notice)))
                 .toList();
     }
 
-    static Concern shutdownConcern(Present vm, ClusterView view) {
-        var name = vm.name();
+    static Concern shutdownConcern(Present state, ClusterView view) {
+        var name = state.name();
         return new Concern(
                 "stopping/" + name,
                 Kind.VM,
                 Urgency.NONE,
                 Optional.empty(),
                 name + " is shutting down",
-                VmExplanation.of(vm, view),
+                VmExplanation.of(state, view),
                 "",
                 List.of(),
                 List.of());
@@ -117,9 +117,9 @@ final class VmConcerns {
     private static Urgency urgency(Present state) {
         var vm = state.vm();
         return switch (state) {
-            case Waiting s -> s.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
+            case Waiting waiting -> waiting.refusals().isEmpty() ? Urgency.NONE : Urgency.NOW;
             case BackingOff _ ->
-                    vm.failures() > VmRecovery.MAX_FAILURES_PER_SERVER ? Urgency.NOW : Urgency.NONE;
+                    vm.consecutiveFailures() > VmRecovery.MAX_FAILURES_PER_SERVER ? Urgency.NOW : Urgency.NONE;
             case Placing _,
                     Starting _,
                     Stopping _,
@@ -130,11 +130,11 @@ final class VmConcerns {
                     Syncing _ ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
             // A local disk rules out failover, so the user has chosen to leave this VM unprotected.
-            case Running _ when vm.spec().isPinned() && vm.problem().isEmpty() -> Urgency.NONE;
+            case Running _ when vm.spec().isPinnedByLocalDisk() && vm.problem().isEmpty() -> Urgency.NONE;
             case Running _
-                    when vm.needsSecondServer() && vm.secondarySearch().refusals().isEmpty() ->
+                    when vm.needsSecondServer() && vm.pairingAttempts().refusals().isEmpty() ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
-            case Running _, Lockstep _ when vm.isGrowing() && vm.problem().isEmpty() ->
+            case Running _, Lockstep _ when vm.isResizingDisks() && vm.problem().isEmpty() ->
                     Urgency.NONE;
             case Running _, Lockstep _ -> Urgency.SOON;
         };

@@ -39,7 +39,7 @@ public enum VmCondition {
         if (!state.vm().shouldRun()) {
             return state instanceof Stopped ? OFF : STOPPING;
         }
-        if (!view.votes().hasQuorum()) {
+        if (!view.quorum().hasQuorum()) {
             return PERHAPS_DOWN;
         }
         return switch (state) {
@@ -73,10 +73,10 @@ public enum VmCondition {
 
     /** Returns whether the VM should run but is not known to be running. */
     public boolean isDown() {
-        return isWanted() && !isUp();
+        return shouldBeRunning() && !isUp();
     }
 
-    public boolean isWanted() {
+    public boolean shouldBeRunning() {
         return this != OFF && this != STOPPING;
     }
 }

@@ -18,7 +18,7 @@ public final class RestartRules {
     public record Node(String name, boolean up, boolean voter, boolean neededForQuorum) {}
 
     public record Vm(
-            String name, String state, String explanation, String primary, boolean sharedDisk) {}
+            String name, String state, String explanation, String primary, boolean hasSharedDisk) {}
 
     public record Refusal(String reason, String remedy) {}
 
@@ -48,7 +48,7 @@ public final class RestartRules {
                         + self);
     }
 
-    public static Optional<Refusal> checkArmed(boolean disarmed) {
+    public static Optional<Refusal> checkNotDisarmed(boolean disarmed) {
         return refuseIf(
                 disarmed,
                 "Cannot update while automatic failover is disarmed.",
@@ -70,10 +70,10 @@ public final class RestartRules {
      * Refuses while the node runs VMs with shared disks. If the server's lease (its permission to
      * run VMs) expires during the restart, those VMs are killed instead of paused (safety.md 9).
      */
-    public static Optional<Refusal> checkSharedDisks(List<Vm> vms, String self) {
+    public static Optional<Refusal> checkNoSharedDisks(List<Vm> vms, String self) {
         var vmsAtRisk =
                 vms.stream()
-                        .filter(vm -> vm.primary().equals(self) && vm.sharedDisk())
+                        .filter(vm -> vm.primary().equals(self) && vm.hasSharedDisk())
                         .map(Vm::name)
                         .toList();
         return refuseIf(

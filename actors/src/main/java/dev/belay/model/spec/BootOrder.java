@@ -30,12 +30,12 @@ public final class BootOrder {
     }
 
     /** Returns the name of the first disk in the order, even if it is detached. */
-    public static Optional<String> diskName(VmSpec spec) {
+    public static Optional<String> bootDiskName(VmSpec spec) {
         return names(spec).stream().filter(name -> !isCdrom(spec, name)).findFirst();
     }
 
     /** Returns the first attached disk in the order. */
-    public static Optional<DiskSpec> disk(VmSpec spec) {
+    public static Optional<DiskSpec> firstAttachedDisk(VmSpec spec) {
         return names(spec).stream()
                 .flatMap(name -> spec.disks().stream().filter(disk -> disk.name().equals(name)))
                 .findFirst();
@@ -51,7 +51,7 @@ public final class BootOrder {
                 && Slots.disks(spec).noneMatch(disk -> disk.id().equals(name));
     }
 
-    public static VmSpec withoutDetached(VmSpec spec) {
+    public static VmSpec withoutDetachedDevices(VmSpec spec) {
         return spec.withBootOrder(
                 spec.bootOrder().stream().filter(name -> isAttached(spec, name)).toList());
     }

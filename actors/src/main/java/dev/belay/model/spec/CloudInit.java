@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import dev.belay.model.WireName;
 import dev.belay.model.VmName;
 import java.util.List;
 import java.util.Optional;
@@ -10,13 +11,13 @@ import java.util.Optional;
  * @param hostname defaults to the VM's name
  * @param sshKeys the authorized keys, each in the format of a {@code .pub} file
  * @param userData a cloud-config document or a script
- * @param instance the instance ID; cloud-init runs once per ID. Defaults to the VM's name
+ * @param instanceId the instance ID; cloud-init runs once per ID. Defaults to the VM's name
  */
 public record CloudInit(
         Optional<String> hostname,
         List<String> sshKeys,
         Optional<String> userData,
-        Optional<String> instance) {
+        @WireName("instance") Optional<String> instanceId) {
     public CloudInit {
         sshKeys = List.copyOf(sshKeys);
     }
@@ -27,6 +28,6 @@ public record CloudInit(
      */
     public CloudInit withDefaultInstanceId(VmName originalName) {
         return new CloudInit(
-                hostname, sshKeys, userData, instance.or(() -> Optional.of(originalName.value())));
+                hostname, sshKeys, userData, instanceId.or(() -> Optional.of(originalName.value())));
     }
 }

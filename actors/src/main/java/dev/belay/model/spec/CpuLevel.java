@@ -26,17 +26,17 @@ public enum CpuLevel {
     }
 
     public static Optional<CpuLevel> fromName(String name) {
-        return Arrays.stream(values()).filter(level -> level.text().equals(name)).findFirst();
+        return Arrays.stream(values()).filter(level -> level.specName().equals(name)).findFirst();
     }
 
     /** Returns the highest level that these features satisfy. */
-    public static Optional<CpuLevel> highest(Collection<String> features) {
+    public static Optional<CpuLevel> highestSupportedBy(Collection<String> features) {
         return Arrays.stream(values())
                 .filter(level -> features.containsAll(level.features()))
                 .reduce((_, higher) -> higher);
     }
 
-    public String text() {
+    public String specName() {
         return this == V2 ? "x86-64-v2" : "x86-64-v3";
     }
 

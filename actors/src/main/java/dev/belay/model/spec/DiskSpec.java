@@ -92,7 +92,7 @@ public record DiskSpec(
         return !kind.isCreatedByBelay() && !readOnly;
     }
 
-    public boolean isFlash() {
+    public boolean isUefiVariableStore() {
         return bus == DiskBus.FLASH;
     }
 
@@ -104,8 +104,8 @@ public record DiskSpec(
      * Returns whether Belay added the disk to store firmware state. The guest does not see it as a
      * disk.
      */
-    public boolean isInternal() {
-        return isFlash() || isTpm();
+    public boolean isFirmwareStorage() {
+        return isUefiVariableStore() || isTpm();
     }
 
     public DiskSpec withFormat(String newFormat) {

@@ -33,7 +33,7 @@ public record Hardware(
     public static final String NONE = "none";
 
     /** The hardware of VMs that were created by Belay 0.2.0 or earlier. */
-    public static final Hardware LEGACY =
+    public static final Hardware UNSPECIFIED =
             new Hardware(
                     Optional.empty(),
                     Optional.empty(),
@@ -48,7 +48,7 @@ public record Hardware(
     }
 
     /** Returns a copy with the given CPU flags and the flags that they depend on. */
-    public Hardware withFlags(List<String> flags) {
+    public Hardware withCpuFlagsAndDependencies(List<String> flags) {
         return withCpuFlags(
                 Optional.of(CpuFlags.withDependencies(flags))
                         .filter(allFlags -> !allFlags.isEmpty()));
@@ -87,7 +87,7 @@ public record Hardware(
                                 base.generationId),
                         timeZone,
                         cpuFlags)
-                .withFlags(resolveFlags(base, generated));
+                .withCpuFlagsAndDependencies(resolveFlags(base, generated));
     }
 
     private List<String> resolveFlags(Hardware base, Hardware generated) {
@@ -102,7 +102,7 @@ public record Hardware(
      * Returns a request for exactly this hardware. Absent features are explicitly disabled, so that
      * the defaults for new VMs do not apply.
      */
-    public Hardware withoutDefaults() {
+    public Hardware toExplicitRequest() {
         return new Hardware(
                 cpu.or(() -> Optional.of(NONE)),
                 uuid.or(() -> Optional.of(NONE)),

@@ -1,5 +1,6 @@
 package dev.belay.model.spec;
 
+import dev.belay.model.WireName;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -10,13 +11,13 @@ import java.util.Optional;
  * @param only the allowed servers; if empty, all servers are allowed
  * @param prefer the servers to choose first
  * @param avoid the servers to choose last
- * @param apart an anti-affinity group, whose VMs run on different servers if possible
+ * @param antiAffinityGroup an anti-affinity group, whose VMs run on different servers if possible
  */
 public record Placement(
         List<ServerName> only,
         List<ServerName> prefer,
         List<ServerName> avoid,
-        Optional<String> apart) {
+        @WireName("apart") Optional<String> antiAffinityGroup) {
     public static final Placement ANYWHERE = new Placement(List.of(), List.of(), List.of());
 
     public Placement {

@@ -16,18 +16,18 @@ public final class Slots {
         SATA(6),
         NIC(4);
 
-        private final int size;
+        private final int slotCount;
 
-        Bus(int size) {
-            this.size = size;
+        Bus(int slotCount) {
+            this.slotCount = slotCount;
         }
 
         public static Bus of(DiskBus bus) {
             return bus == DiskBus.SATA ? SATA : VIRTIO;
         }
 
-        public int size() {
-            return size;
+        public int slotCount() {
+            return slotCount;
         }
     }
 
@@ -65,11 +65,11 @@ public final class Slots {
                 index,
                 disk.name(),
                 bus,
-                bus == Bus.SATA ? countSataDisks(spec, index) : index);
+                bus == Bus.SATA ? countSataDisksBefore(spec, index) : index);
     }
 
     public static Device cdrom(VmSpec spec, int index) {
-        int port = countSataDisks(spec, spec.disks().size()) + index;
+        int port = countSataDisksBefore(spec, spec.disks().size()) + index;
         return new Device("cdroms", index, spec.cdroms().get(index).name(), Bus.SATA, port);
     }
 
@@ -80,7 +80,7 @@ public final class Slots {
     /** Returns the disks that the guest sees. */
     public static Stream<Device> disks(VmSpec spec) {
         return IntStream.range(0, spec.disks().size())
-                .filter(i -> !spec.disks().get(i).isInternal())
+                .filter(i -> !spec.disks().get(i).isFirmwareStorage())
                 .mapToObj(i -> disk(spec, i));
     }
 
@@ -93,7 +93,7 @@ public final class Slots {
         return Stream.concat(Stream.concat(disks(spec), cdroms(spec)), nics).toList();
     }
 
-    private static int countSataDisks(VmSpec spec, int endIndex) {
+    private static int countSataDisksBefore(VmSpec spec, int endIndex) {
         return (int)
                 spec.disks().stream()
                         .limit(endIndex)

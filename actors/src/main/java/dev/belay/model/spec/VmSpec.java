@@ -34,7 +34,7 @@ import java.util.stream.Stream;
  * @param vapic whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. With
  *     KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty,
  *     the VM predates this setting and has the ROM
- * @param after the VMs that should be up before this VM boots
+ * @param startAfter the VMs that should be up before this VM boots
  * @param adopted present if libvirt launches the VM, in which case the domain definition determines
  *     the virtual hardware
  * @param slots see {@link Slots}. In a request, the slots that the user chose
@@ -66,7 +66,7 @@ public record VmSpec(
         Hardware hardware,
         Optional<String> description,
         List<String> tags,
-        List<VmName> after,
+        @WireName("after") List<VmName> startAfter,
         Optional<AdoptedDomain> adopted,
         Map<String, Integer> slots,
         List<String> bootOrder,
@@ -77,7 +77,7 @@ public record VmSpec(
         nics = List.copyOf(nics);
         cdroms = List.copyOf(cdroms);
         tags = List.copyOf(tags);
-        after = List.copyOf(after);
+        startAfter = List.copyOf(startAfter);
         slots = Map.copyOf(slots);
         bootOrder = List.copyOf(bootOrder);
     }
@@ -105,7 +105,7 @@ public record VmSpec(
                 CloudNetwork.NONE,
                 false,
                 Optional.empty(),
-                Hardware.LEGACY,
+                Hardware.UNSPECIFIED,
                 Optional.empty(),
                 List.of(),
                 List.of(),
@@ -124,7 +124,7 @@ public record VmSpec(
         return withLevel(other.level)
                 .withDescription(other.description)
                 .withTags(other.tags)
-                .withAfter(other.after)
+                .withStartAfter(other.startAfter)
                 .withPriority(other.priority)
                 .withShutdown(new ShutdownPolicy(other.shutdown.onPowerOff(), shutdown.seconds()));
     }
@@ -208,11 +208,11 @@ public record VmSpec(
     /**
      * Returns the index of the disk that stores the UEFI variables, or empty without Secure Boot.
      */
-    public Optional<Integer> flashDiskIndex() {
-        return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isFlash()).findFirst();
+    public Optional<Integer> uefiVariablesDiskIndex() {
+        return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isUefiVariableStore()).findFirst();
     }
 
-    public Optional<String> address() {
+    public Optional<String> firstAddress() {
         return addresses().findFirst();
     }
 
@@ -238,12 +238,12 @@ public record VmSpec(
     }
 
     /** Returns whether a local disk restricts the VM to a single server. */
-    public boolean isPinned() {
+    public boolean isPinnedByLocalDisk() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.LOCAL);
     }
 
     /** Returns whether the VM, once it has run, has disks that exist only on certain servers. */
     public boolean hasPersistentLocalDisks() {
-        return isMirrored() || isPinned();
+        return isMirrored() || isPinnedByLocalDisk();
     }
 }

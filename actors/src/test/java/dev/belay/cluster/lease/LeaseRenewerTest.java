@@ -21,7 +21,7 @@ class LeaseRenewerTest {
     private final CopyOnWriteArrayList<Incarnation> fencedIncarnations =
             new CopyOnWriteArrayList<>();
     private final CopyOnWriteArrayList<Long> grantedDeadlines = new CopyOnWriteArrayList<>();
-    private volatile CompletionStage<Verdict> reply = new CompletableFuture<>();
+    private volatile CompletionStage<Verdict> cannedReply = new CompletableFuture<>();
 
     private LeaseRenewer startRenewer(Duration interval) {
         var renewer =
@@ -29,7 +29,7 @@ class LeaseRenewerTest {
                         new ServerName("alpha"),
                         (_, _) -> {
                             requestCount.incrementAndGet();
-                            return reply;
+                            return cannedReply;
                         },
                         System::nanoTime,
                         Duration.ofSeconds(3),
@@ -45,9 +45,9 @@ class LeaseRenewerTest {
     void hangingRequestsDoNotBlockFurtherRenewals() {
         try (var renewer = startRenewer(Duration.ofMillis(20))) {
             await().atMost(Duration.ofSeconds(60)).until(() -> requestCount.get() > 8);
-            assertThat(renewer.isValid()).isFalse();
-            reply = CompletableFuture.completedFuture(Verdict.GRANTED);
-            await().atMost(Duration.ofSeconds(60)).until(renewer::isValid);
+            assertThat(renewer.hasValidLease()).isFalse();
+            cannedReply = CompletableFuture.completedFuture(Verdict.GRANTED);
+            await().atMost(Duration.ofSeconds(60)).until(renewer::hasValidLease);
         }
     }
 
@@ -57,37 +57,37 @@ class LeaseRenewerTest {
      */
     @Test
     void suspectServerIsNotTreatedAsFenced() {
-        reply = CompletableFuture.completedFuture(Verdict.DOUBTED);
+        cannedReply = CompletableFuture.completedFuture(Verdict.DOUBTED);
         try (var renewer = startRenewer(Duration.ofMinutes(5))) {
             await().atMost(Duration.ofSeconds(60)).until(() -> requestCount.get() > 2);
             assertThat(renewer.heldIncarnation()).isEqualTo(INCARNATION);
             assertThat(fencedIncarnations).isEmpty();
             assertThat(grantedDeadlines).isEmpty();
-            reply = CompletableFuture.completedFuture(Verdict.GRANTED);
+            cannedReply = CompletableFuture.completedFuture(Verdict.GRANTED);
             await().atMost(Duration.ofSeconds(60)).until(() -> !grantedDeadlines.isEmpty());
         }
     }
 
     @Test
     void requestRateStaysBoundedWhileServerIsSuspect() {
-        reply = CompletableFuture.completedFuture(Verdict.DOUBTED);
+        cannedReply = CompletableFuture.completedFuture(Verdict.DOUBTED);
         long startNanos = System.nanoTime();
         try (var renewer = startRenewer(Duration.ofMillis(50))) {
             await().atMost(Duration.ofSeconds(60)).until(() -> requestCount.get() > 40);
             int requests = requestCount.get();
-            long millis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+            long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
             assertThat((long) requests)
-                    .as("requests in %d ms, renewing every 50 ms and retrying every 100 ms", millis)
-                    .isLessThanOrEqualTo(millis / 50 + millis / 100 + 4);
+                    .as("requests in %d ms, renewing every 50 ms and retrying every 100 ms", elapsedMillis)
+                    .isLessThanOrEqualTo(elapsedMillis / 50 + elapsedMillis / 100 + 4);
             assertThat(renewer.heldIncarnation()).isEqualTo(INCARNATION);
         }
     }
 
     @Test
     void awaitGrantBlocksUntilNextGrant() {
-        reply = CompletableFuture.completedFuture(Verdict.GRANTED);
+        cannedReply = CompletableFuture.completedFuture(Verdict.GRANTED);
         try (var renewer = startRenewer(Duration.ofMillis(20))) {
-            await().atMost(Duration.ofSeconds(60)).until(renewer::isValid);
+            await().atMost(Duration.ofSeconds(60)).until(renewer::hasValidLease);
             int grantsBefore;
             synchronized (renewer) { // The lock waits for any grant that is still being processed.
                 grantsBefore = grantedDeadlines.size();

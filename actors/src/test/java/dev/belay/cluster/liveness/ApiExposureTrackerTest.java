@@ -22,8 +22,8 @@ class ApiExposureTrackerTest {
             new Node(new ServerName("bravo"), Role.SERVER, "127.0.0.1", 1, true, "");
 
     @Test
-    void tracksWhetherApiOfEachNodeIsOpenToEveryone() throws IOException {
-        try (var bravo =
+    void tracksWhichNodesServeApiWithoutAuthentication() throws IOException {
+        try (var bravoLivenessPort =
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
@@ -32,26 +32,26 @@ class ApiExposureTrackerTest {
                                         BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
             var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
-            var tracker = new ApiExposureTracker(directory, bravo.port(), true);
-            assertThat(tracker.isOpen(ALPHA.name())).contains(true);
-            assertThat(tracker.isOpen(BRAVO.name())).isEmpty();
+            var tracker = new ApiExposureTracker(directory, bravoLivenessPort.port(), true);
+            assertThat(tracker.isApiOpenToAll(ALPHA.name())).contains(true);
+            assertThat(tracker.isApiOpenToAll(BRAVO.name())).isEmpty();
 
-            awaitExposure(tracker, Optional.of(false));
-            bravo.setApiOpenToAll(true);
-            awaitExposure(tracker, Optional.of(true));
+            awaitBravoApiOpenToAll(tracker, Optional.of(false));
+            bravoLivenessPort.setApiOpenToAll(true);
+            awaitBravoApiOpenToAll(tracker, Optional.of(true));
 
-            bravo.close();
-            awaitExposure(tracker, Optional.empty());
+            bravoLivenessPort.close();
+            awaitBravoApiOpenToAll(tracker, Optional.empty());
         }
     }
 
     /** Polls repeatedly, because a single poll may time out on a busy machine. */
-    private static void awaitExposure(ApiExposureTracker tracker, Optional<Boolean> expected) {
+    private static void awaitBravoApiOpenToAll(ApiExposureTracker tracker, Optional<Boolean> expected) {
         await().atMost(Duration.ofSeconds(60))
                 .until(
                         () -> {
                             tracker.poll(BRAVO);
-                            return tracker.isOpen(BRAVO.name());
+                            return tracker.isApiOpenToAll(BRAVO.name());
                         },
                         expected::equals);
     }

@@ -20,28 +20,28 @@ class BrokenLinkDetectorTest {
 
     private final BrokenLinkDetector detector = new BrokenLinkDetector();
 
-    private Map<ServerName, List<ServerName>> updateAt(
+    private Map<ServerName, List<ServerName>> detectAtSecond(
             int seconds,
             Map<ServerName, Set<ServerName>> unreachableByObserver,
-            Set<ServerName> reachable) {
-        return detector.update(unreachableByObserver, reachable, Duration.ofSeconds(seconds));
+            Set<ServerName> reachableNodes) {
+        return detector.update(unreachableByObserver, reachableNodes, Duration.ofSeconds(seconds));
     }
 
     @Test
-    void reportsPersistentBrokenLinkAtBothEnds() {
-        assertThat(updateAt(0, BROKEN_LINK, ALL_NODES)).isEmpty();
-        assertThat(updateAt(6, BROKEN_LINK, ALL_NODES))
+    void reportsLinkForBothNodesOnceFailurePersists() {
+        assertThat(detectAtSecond(0, BROKEN_LINK, ALL_NODES)).isEmpty();
+        assertThat(detectAtSecond(6, BROKEN_LINK, ALL_NODES))
                 .isEqualTo(Map.of(BRAVO, List.of(CHARLIE), CHARLIE, List.of(BRAVO)));
-        assertThat(updateAt(7, Map.of(), ALL_NODES)).isEmpty();
-        assertThat(updateAt(8, BROKEN_LINK, ALL_NODES))
+        assertThat(detectAtSecond(7, Map.of(), ALL_NODES)).isEmpty();
+        assertThat(detectAtSecond(8, BROKEN_LINK, ALL_NODES))
                 .as("a new failure is not reported until it has persisted")
                 .isEmpty();
     }
 
     @Test
     void ignoresNodeThatIsUnreachableFromAllNodes() {
-        updateAt(0, BROKEN_LINK, ALL_NODES);
+        detectAtSecond(0, BROKEN_LINK, ALL_NODES);
 
-        assertThat(updateAt(6, BROKEN_LINK, Set.of(ALPHA, CHARLIE))).isEmpty();
+        assertThat(detectAtSecond(6, BROKEN_LINK, Set.of(ALPHA, CHARLIE))).isEmpty();
     }
 }

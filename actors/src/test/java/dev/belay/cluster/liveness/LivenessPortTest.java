@@ -80,7 +80,7 @@ class LivenessPortTest {
                 (node, replicas, _) -> results.add(new ProbeResult(node, replicas)));
     }
 
-    private void awaitResult(ProbeResult expected) {
+    private void awaitProbeResult(ProbeResult expected) {
         results.clear();
         await().atMost(20, TimeUnit.SECONDS).until(() -> results.contains(expected));
     }
@@ -88,7 +88,7 @@ class LivenessPortTest {
     private void assertSilent(int clusterPort, int nodePort, int replicaPort) {
         var stopProbe = startProbe(clusterPort, nodePort, replicaPort);
         try {
-            awaitResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
+            awaitProbeResult(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
             assertThat(results)
                     .containsOnly(new ProbeResult(ConnectResult.SILENT, ConnectResult.SILENT));
         } finally {
@@ -99,7 +99,7 @@ class LivenessPortTest {
     @Test
     void persistsAnnouncedVersionBeforeAcknowledging() throws IOException {
         int port = freePort();
-        var directory =
+        var nodeDirectory =
                 new NodeDirectory(
                         new ServerName("self"),
                         List.of(
@@ -117,25 +117,25 @@ class LivenessPortTest {
 
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
-                            VersionAnnouncement.announce(directory, port, ClusterVersion.NEWEST)
+                            VersionAnnouncement.announce(nodeDirectory, port, ClusterVersion.NEWEST)
                                     .isEmpty());
             assertThat(persistedVersion).hasValue(ClusterVersion.NEWEST);
             // An older version is accepted too, because a node of the previous release may announce
             // it.
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
-                            VersionAnnouncement.announce(directory, port, ClusterVersion.OLDEST)
+                            VersionAnnouncement.announce(nodeDirectory, port, ClusterVersion.OLDEST)
                                     .isEmpty());
             assertThat(persistedVersion).hasValue(ClusterVersion.OLDEST);
-            assertThat(VersionAnnouncement.announce(directory, port, ClusterVersion.NEWEST + 1))
+            assertThat(VersionAnnouncement.announce(nodeDirectory, port, ClusterVersion.NEWEST + 1))
                     .containsExactly(ALPHA);
             alpha.setVersionUpgradeListener(_ -> {
                 throw new IllegalStateException("the disk is full");
             });
-            assertThat(VersionAnnouncement.announce(directory, port, ClusterVersion.NEWEST))
+            assertThat(VersionAnnouncement.announce(nodeDirectory, port, ClusterVersion.NEWEST))
                     .containsExactly(ALPHA);
         }
-        assertThat(VersionAnnouncement.announce(directory, port, ClusterVersion.NEWEST))
+        assertThat(VersionAnnouncement.announce(nodeDirectory, port, ClusterVersion.NEWEST))
                 .containsExactly(ALPHA);
     }
 
@@ -145,9 +145,9 @@ class LivenessPortTest {
         int closedPort = freePort();
         var stopProbe = startProbe(closedPort, port, closedPort);
         try {
-            awaitResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.REFUSED));
+            awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.REFUSED));
             try (var _ = open(ALPHA, port)) {
-                awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
             }
         } finally {
             stopProbe.run();
@@ -160,7 +160,7 @@ class LivenessPortTest {
         try (var replicaSocket = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"))) {
             var stopProbe = startProbe(closedPort, closedPort, replicaSocket.getLocalPort());
             try {
-                awaitResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.ANSWERED));
+                awaitProbeResult(new ProbeResult(ConnectResult.REFUSED, ConnectResult.ANSWERED));
             } finally {
                 stopProbe.run();
             }
@@ -222,8 +222,8 @@ class LivenessPortTest {
     })
     void startingNodeRepliesWithDefaultsAndRefusesMalformedRequests(String request, String reply)
             throws IOException {
-        try (var server = open(ALPHA, 0);
-                var client = new Socket("127.0.0.1", server.port())) {
+        try (var livenessPort = open(ALPHA, 0);
+                var client = new Socket("127.0.0.1", livenessPort.port())) {
             client.getOutputStream().write((request + "\n").getBytes(LivenessPort.ASCII));
             assertThat(LivenessPort.readLine(LivenessPort.reader(client)))
                     .startsWith("belay/1 " + reply);
@@ -242,14 +242,14 @@ class LivenessPortTest {
             livenessPort.setRemovalListener(notifiedUids::add);
             var stopProbe = startProbe(closedPort, livenessPort.port(), closedPort);
             try {
-                awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
                 assertThat(notifiedUids).isEmpty();
                 removedUid = Optional.of(Long.MIN_VALUE);
                 await().atMost(20, TimeUnit.SECONDS)
                         .until(() -> notifiedUids.contains(Long.MIN_VALUE));
-                awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
                 removedUid = Optional.empty();
-                awaitResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
+                awaitProbeResult(new ProbeResult(ConnectResult.ANSWERED, ConnectResult.SILENT));
             } finally {
                 stopProbe.run();
             }

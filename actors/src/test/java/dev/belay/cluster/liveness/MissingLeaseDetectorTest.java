@@ -12,26 +12,26 @@ class MissingLeaseDetectorTest {
 
     private final MissingLeaseDetector detector = new MissingLeaseDetector(Duration.ofSeconds(15));
 
-    private static Duration at(long seconds) {
+    private static Duration atSecond(long seconds) {
         return Duration.ofSeconds(seconds);
     }
 
     @Test
-    void serverWithoutLeaseIsLostAfterTimeout() {
+    void serverWithoutLeaseTimesOut() {
         for (int second = 0; second <= 15; second++) {
-            detector.update(ALPHA, true, at(second));
-            detector.update(BRAVO, second != 7, at(second));
-            assertThat(detector.isLost(ALPHA, at(second))).isFalse();
+            detector.setLeaseMissing(ALPHA, true, atSecond(second));
+            detector.setLeaseMissing(BRAVO, second != 7, atSecond(second));
+            assertThat(detector.hasTimedOut(ALPHA, atSecond(second))).isFalse();
         }
-        assertThat(detector.isLost(ALPHA, at(16))).isTrue();
-        assertThat(detector.isLost(BRAVO, at(16))).as("bravo briefly held a lease").isFalse();
-        assertThat(detector.isLost(BRAVO, at(24))).isTrue();
+        assertThat(detector.hasTimedOut(ALPHA, atSecond(16))).isTrue();
+        assertThat(detector.hasTimedOut(BRAVO, atSecond(16))).as("bravo briefly held a lease").isFalse();
+        assertThat(detector.hasTimedOut(BRAVO, atSecond(24))).isTrue();
     }
 
     @Test
-    void serverThatRegainsLeaseIsNotLost() {
-        detector.update(ALPHA, true, at(0));
-        detector.update(ALPHA, false, at(20));
-        assertThat(detector.isLost(ALPHA, at(20))).isFalse();
+    void serverThatRegainsLeaseDoesNotTimeOut() {
+        detector.setLeaseMissing(ALPHA, true, atSecond(0));
+        detector.setLeaseMissing(ALPHA, false, atSecond(20));
+        assertThat(detector.hasTimedOut(ALPHA, atSecond(20))).isFalse();
     }
 }

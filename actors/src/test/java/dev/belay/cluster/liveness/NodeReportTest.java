@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 class NodeReportTest {
     @Test
-    void parsesRandomTextAndToleratesTruncatedLines() {
+    void roundTripsRandomTextAndToleratesTruncatedLines() {
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
             var text =

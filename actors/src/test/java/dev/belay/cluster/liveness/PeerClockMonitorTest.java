@@ -38,13 +38,13 @@ class PeerClockMonitorTest {
     void copiesRemainingDisarmTimeFromPeer() throws IOException {
         var peerCountdown = new DisarmCountdown();
         peerCountdown.start(3, Duration.ofMinutes(5));
-        try (var bravo =
+        try (var peerPort =
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
                         () -> new LivenessPort.StatusReply(ALPHA, "run", new Incarnation(1), 0),
                         peerCountdown)) {
-            var monitor = newMonitor(bravo.port());
+            var monitor = newMonitor(peerPort.port());
 
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {

@@ -36,7 +36,7 @@ class PeerPollerTest {
         }
 
         /** Returns false if the reply timed out, as it can on a busy machine. */
-        boolean receives(LivenessPort peer, String reply) {
+        boolean pollWithReply(LivenessPort peer, String reply) {
             peer.register(REQUEST, _ -> reply);
             lastReply = "";
             pollAll();
@@ -54,22 +54,22 @@ class PeerPollerTest {
         "IF_UNREACHABLE, true, false",
         "IF_UNREACHABLE_OR_INVALID, false, false"
     })
-    void failedPollEvictsAccordingToPolicy(
+    void failedPollEvictsCachedReplyAccordingToPolicy(
             EvictionPolicy eviction, boolean keptIfInvalid, boolean keptIfUnreachable)
             throws IOException {
-        var here = new LivenessPort.StatusReply(PEER.name(), "run", new Incarnation(1), 0);
+        var status = new LivenessPort.StatusReply(PEER.name(), "run", new Incarnation(1), 0);
         var retry = await().atMost(Duration.ofSeconds(60)).pollDelay(Duration.ZERO);
-        try (var peer = LivenessPort.open("127.0.0.1", 0, () -> here, new DisarmCountdown())) {
+        try (var peer = LivenessPort.open("127.0.0.1", 0, () -> status, new DisarmCountdown())) {
             var poller = new Poller(peer.port(), eviction);
-            retry.until(() -> poller.receives(peer, "valid") && poller.receives(peer, "invalid"));
+            retry.until(() -> poller.pollWithReply(peer, "valid") && poller.pollWithReply(peer, "invalid"));
             assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfInvalid);
 
-            retry.until(() -> poller.receives(peer, "valid"));
+            retry.until(() -> poller.pollWithReply(peer, "valid"));
             assertThat(poller.cached(PEER.name())).contains("valid");
             assertThat(poller.cached(SELF.name())).isEmpty();
 
             // An oversized reply fails with an IOException, like a lost connection.
-            assertThat(poller.receives(peer, "x".repeat(NodeReport.MAX_LENGTH + 1))).isFalse();
+            assertThat(poller.pollWithReply(peer, "x".repeat(NodeReport.MAX_LENGTH + 1))).isFalse();
             assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfUnreachable);
         }
     }

@@ -10,7 +10,7 @@ import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.version.QemuBuilds;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.io.IOException;
@@ -25,8 +25,8 @@ class PeerQemuBuildsPollerTest {
             new Node(new ServerName("alpha"), Role.SERVER, "127.0.0.1", 1, true, "");
     private static final Node BRAVO =
             new Node(new ServerName("bravo"), Role.SERVER, "127.0.0.1", 1, true, "");
-    private static final RunRight WEB_ON_BRAVO =
-            new RunRight(new VmName("web"), new Epoch(7), BRAVO.name(), new Incarnation(1));
+    private static final ReplicaId WEB_ON_BRAVO =
+            new ReplicaId(new VmName("web"), new Epoch(7), BRAVO.name(), new Incarnation(1));
 
     private record FakeQemuBuilds(List<String> usableBuilds, Set<String> runningBuilds)
             implements QemuBuilds {
@@ -50,7 +50,7 @@ class PeerQemuBuildsPollerTest {
 
     @Test
     void peerReportsUsableBuildsAndBuildOfEachVm() throws IOException {
-        try (var bravo =
+        try (var bravoLivenessPort =
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
@@ -59,50 +59,50 @@ class PeerQemuBuildsPollerTest {
                                         BRAVO.name(), "run", new Incarnation(1), 0),
                         new DisarmCountdown())) {
             var directory = new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO));
-            var poller = new PeerQemuBuildsPoller(directory, bravo.port());
+            var poller = new PeerQemuBuildsPoller(directory, bravoLivenessPort.port());
 
             poller.poll(BRAVO);
-            assertThat(poller.isUsableOnAll("11.2.0-c"))
+            assertThat(poller.isUsableOnAllPeers("11.2.0-c"))
                     .as("no peer has reported its builds yet")
                     .isTrue();
             assertThat(poller.buildOf(WEB_ON_BRAVO))
                     .as("bravo does not report builds yet")
                     .isEmpty();
 
-            bravo.setQemuBuilds(
+            bravoLivenessPort.setQemuBuilds(
                     new FakeQemuBuilds(List.of("11.1.4-b", "11.1.3-a"), Set.of("11.1.3-a")));
             // Poll repeatedly, because a single poll may time out on a busy machine.
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         poller.poll(BRAVO);
-                        return poller.isRunningOnAny("11.1.3-a");
+                        return poller.isRunningOnAnyPeer("11.1.3-a");
                     });
-            assertThat(poller.isUsableOnAll("11.1.4-b")).isTrue();
-            assertThat(poller.isUsableOnAll("11.2.0-c")).isFalse();
-            assertThat(poller.isRunningOnAny("11.1.3-a")).isTrue();
-            assertThat(poller.isRunningOnAny("11.1.4-b")).isFalse();
+            assertThat(poller.isUsableOnAllPeers("11.1.4-b")).isTrue();
+            assertThat(poller.isUsableOnAllPeers("11.2.0-c")).isFalse();
+            assertThat(poller.isRunningOnAnyPeer("11.1.3-a")).isTrue();
+            assertThat(poller.isRunningOnAnyPeer("11.1.4-b")).isFalse();
             assertThat(poller.buildOf(WEB_ON_BRAVO)).contains("11.1.3-a");
             assertThat(poller.machineType(WEB_ON_BRAVO)).contains("pc-q35-11.1");
             assertThat(
                             poller.buildOf(
-                                    new RunRight(
+                                    new ReplicaId(
                                             WEB_ON_BRAVO.vm(),
                                             new Epoch(8),
                                             BRAVO.name(),
                                             new Incarnation(1))))
                     .isEmpty();
 
-            bravo.close();
+            bravoLivenessPort.close();
             poller.poll(BRAVO);
-            assertThat(poller.isUsableOnAll("11.2.0-c")).as("the last report is kept").isFalse();
+            assertThat(poller.isUsableOnAllPeers("11.2.0-c")).as("the last report is kept").isFalse();
             directory.update(List.of(ALPHA));
-            assertThat(poller.isUsableOnAll("11.2.0-c")).as("bravo was removed").isTrue();
+            assertThat(poller.isUsableOnAllPeers("11.2.0-c")).as("bravo was removed").isTrue();
         }
     }
 
     @Test
     void peerWithoutBundledQemuReportsNoBuilds() throws IOException {
-        try (var bravo =
+        try (var bravoLivenessPort =
                 LivenessPort.open(
                         "127.0.0.1",
                         0,
@@ -112,12 +112,12 @@ class PeerQemuBuildsPollerTest {
                         new DisarmCountdown())) {
             var poller =
                     new PeerQemuBuildsPoller(
-                            new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO)), bravo.port());
-            bravo.setQemuBuilds(QemuBuilds.NONE);
+                            new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO)), bravoLivenessPort.port());
+            bravoLivenessPort.setQemuBuilds(QemuBuilds.NONE);
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> {
                         poller.poll(BRAVO);
-                        return !poller.isUsableOnAll("11.2.0-c");
+                        return !poller.isUsableOnAllPeers("11.2.0-c");
                     });
             assertThat(poller.buildOf(WEB_ON_BRAVO)).isEmpty();
         }

@@ -46,10 +46,10 @@ class VoterShutdownDelayTest {
     }
 
     @BeforeEach
-    void open() throws IOException {
-        alpha = open(ALPHA, 0);
-        bravo = open(BRAVO, alpha.port());
-        witness = open(WITNESS, alpha.port());
+    void setUp() throws IOException {
+        alpha = openLivenessPort(ALPHA, 0);
+        bravo = openLivenessPort(BRAVO, alpha.port());
+        witness = openLivenessPort(WITNESS, alpha.port());
         shutdownDelay =
                 new VoterShutdownDelay(
                         new NodeDirectory(ALPHA.name(), List.of(ALPHA, BRAVO, WITNESS)),
@@ -59,7 +59,7 @@ class VoterShutdownDelayTest {
         shutdownDelay.announceShutdown();
     }
 
-    private static LivenessPort open(Node node, int port) throws IOException {
+    private static LivenessPort openLivenessPort(Node node, int port) throws IOException {
         return LivenessPort.open(
                 node.address(),
                 port,
@@ -90,7 +90,7 @@ class VoterShutdownDelayTest {
     @Test
     void delaysWhenRunningVmsWouldLoseQuorum() {
         witness.close();
-        awaitDelayReason(DelayReason.QUORUM_NEEDED);
+        awaitDelayReason(DelayReason.GUESTS_RUNNING);
         bravo.close();
         // No remaining server needs the quorum.
         awaitDelayReason(DelayReason.NONE);

@@ -16,40 +16,40 @@ class VersionUpgradeTimerTest {
     private static final BuildVersion NEW_BUILD = new BuildVersion("0.3", 2);
     private static final Duration UPGRADE_DELAY = Duration.ofMinutes(10);
 
-    private static VersionUpgradeTimer update(
+    private static VersionUpgradeTimer updateAtMinute(
             VersionUpgradeTimer timer, Map<ServerName, BuildVersion> builds, long minute) {
         return timer.update(1, NODES, builds, Duration.ofMinutes(minute));
     }
 
-    private static boolean isDue(VersionUpgradeTimer timer, long minute) {
+    private static boolean isDueAtMinute(VersionUpgradeTimer timer, long minute) {
         return timer.isDue(Duration.ofMinutes(minute), UPGRADE_DELAY);
     }
 
     @Test
     void delayStartsWhenAllNodesSupportNewVersion() {
-        var allUpgraded = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
-        var timer = update(update(VersionUpgradeTimer.NOT_STARTED, allUpgraded, 1), allUpgraded, 9);
+        var allNewBuilds = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
+        var timer = updateAtMinute(updateAtMinute(VersionUpgradeTimer.NOT_STARTED, allNewBuilds, 1), allNewBuilds, 9);
 
-        assertThat(isDue(timer, 10)).isFalse();
-        assertThat(isDue(timer, 11)).isTrue();
+        assertThat(isDueAtMinute(timer, 10)).isFalse();
+        assertThat(isDueAtMinute(timer, 11)).isTrue();
     }
 
     @Test
     void delayRestartsWhenNodeIsDowngradedOrAbsent() {
-        var allUpgraded = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
-        for (var notAllUpgraded :
+        var allNewBuilds = Map.of(ALPHA, NEW_BUILD, BRAVO, NEW_BUILD);
+        for (var notAllNewBuilds :
                 List.of(Map.of(ALPHA, NEW_BUILD, BRAVO, OLD_BUILD), Map.of(ALPHA, NEW_BUILD))) {
             var timer =
-                    update(
-                            update(
-                                    update(VersionUpgradeTimer.NOT_STARTED, allUpgraded, 1),
-                                    notAllUpgraded,
+                    updateAtMinute(
+                            updateAtMinute(
+                                    updateAtMinute(VersionUpgradeTimer.NOT_STARTED, allNewBuilds, 1),
+                                    notAllNewBuilds,
                                     5),
-                            allUpgraded,
+                            allNewBuilds,
                             6);
 
-            assertThat(isDue(timer, 15)).isFalse();
-            assertThat(isDue(timer, 16)).isTrue();
+            assertThat(isDueAtMinute(timer, 15)).isFalse();
+            assertThat(isDueAtMinute(timer, 16)).isTrue();
         }
     }
 
@@ -68,8 +68,8 @@ class VersionUpgradeTimerTest {
         assertThat(BuildVersion.parse(new BuildVersion("0.3.1-SNAPSHOT", 3).toAppVersion()))
                 .isEqualTo(new BuildVersion("0.3.1-SNAPSHOT", 3));
         assertThat(NEW_BUILD.toAppVersion()).doesNotContain(".");
-        assertThat(NEW_BUILD.supportedVersions()).containsExactly(1, 2);
+        assertThat(NEW_BUILD.supportedClusterVersions()).containsExactly(1, 2);
         assertThat(OLD_BUILD).isEqualTo(new BuildVersion("", 1));
-        assertThat(OLD_BUILD.supportedVersions()).containsExactly(1);
+        assertThat(OLD_BUILD.supportedClusterVersions()).containsExactly(1);
     }
 }

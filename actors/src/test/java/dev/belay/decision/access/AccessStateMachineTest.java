@@ -89,7 +89,7 @@ class AccessStateMachineTest {
     }
 
     @Test
-    void loginEndsOnExpiryLogoutOrUserRemoval() {
+    void sessionEndsOnExpiryLogoutOrUserRemoval() {
         addUserAda();
         assertThat(logIn("password", "phone")).isEmpty();
         assertThat(logIn("old password", "thief")).hasValue(Reason.CONFLICT);
@@ -98,7 +98,7 @@ class AccessStateMachineTest {
         assertThat(authenticatedName("phone")).isEmpty();
         assertThat(authenticatedName("laptop")).hasValue("ada");
 
-        now = now.plus(AccessStateMachine.LOGIN_LIFETIME);
+        now = now.plus(AccessStateMachine.SESSION_LIFETIME);
         assertThat(authenticatedName("laptop")).isEmpty();
 
         logIn("password", "phone");
@@ -109,7 +109,7 @@ class AccessStateMachineTest {
 
     /** Otherwise removing the last user would open the cluster to everyone. */
     @Test
-    void stillRequiresAuthenticationAfterLastUserIsRemoved() {
+    void requiresAuthenticationEvenAfterLastUserIsRemoved() {
         addUserAda();
         submit(new AccessInput.RemoveUser("ada"));
 
@@ -119,27 +119,27 @@ class AccessStateMachineTest {
 
     /** Unused logins pile up, because closing a browser does not log out. */
     @Test
-    void keepsOnlyNewestLoginsPerDevice() {
+    void keepsOnlyNewestSessionsPerDevice() {
         addUserAda();
         for (int i = 0; i < 30; i++) {
             logIn("password", "login" + i);
         }
 
-        assertThat(accounts.users().getFirst().logins()).hasSize(11);
+        assertThat(accounts.users().getFirst().sessions()).hasSize(11);
         assertThat(authenticatedName("laptop")).hasValue("ada");
         assertThat(authenticatedName("login19")).isEmpty();
         assertThat(authenticatedName("login20")).hasValue("ada");
     }
 
     @Test
-    void keepsOnlyNewestLoginsPerUser() {
+    void keepsOnlyNewestSessionsPerUser() {
         addUserAda();
         for (int i = 0; i < 30; i++) {
             var token = hash("login" + i);
             submit(new AccessInput.LogIn("ada", hash("password"), "phone" + i, token));
         }
 
-        assertThat(accounts.users().getFirst().logins()).hasSize(20);
+        assertThat(accounts.users().getFirst().sessions()).hasSize(20);
         assertThat(authenticatedName("laptop")).isEmpty();
         assertThat(authenticatedName("login29")).hasValue("ada");
     }

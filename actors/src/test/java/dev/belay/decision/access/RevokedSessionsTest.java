@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class RevokedSessionsTest {
     @Test
-    void overflowKeepsOldSessionsRevokedAndAllowsNewSessions() {
+    void exceedingCapacityKeepsOldSessionsRevokedAndNewSessionsValid() {
         var random = new Random(1);
         var sessions = new ArrayList<TokenSession>();
         var revoked = RevokedSessions.NONE;

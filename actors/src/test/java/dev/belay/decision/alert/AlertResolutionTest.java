@@ -30,7 +30,7 @@ class AlertResolutionTest {
             ObservedClusterBuilder cluster, String id, Concern.Kind kind, BackupPlan... plans) {
         return new AlertResolution(
                         cluster.build(),
-                        cluster.build().conditions(),
+                        cluster.build().vmConditions(),
                         new BackupPlans(List.of(plans)),
                         DrillPlan.EMPTY,
                         reportingNodes)
@@ -52,7 +52,7 @@ class AlertResolutionTest {
         var cluster =
                 new ObservedClusterBuilder()
                         .withVms(ObservedClusterBuilder.sharedDiskVm("web", ALPHA, 64, 100));
-        var problems =
+        var kindsById =
                 Map.of(
                         "vm/web",
                         Concern.Kind.VM,
@@ -66,10 +66,10 @@ class AlertResolutionTest {
                         Concern.Kind.ALERTS,
                         "certificate/alpha",
                         Concern.Kind.ACCESS);
-        problems.forEach((id, kind) ->
+        kindsById.forEach((id, kind) ->
                 assertThat(outcome(cluster, id, kind)).as(id).contains(Alert.Transition.RESOLVED));
         cluster.withFencedServer(ALPHA);
-        problems.forEach((id, kind) -> assertThat(outcome(cluster, id, kind)).as(id).isEmpty());
+        kindsById.forEach((id, kind) -> assertThat(outcome(cluster, id, kind)).as(id).isEmpty());
     }
 
     @Test

@@ -22,7 +22,7 @@ class AlertSenderElectionTest {
     }
 
     @Test
-    void firstReachableNodeSendsWhenQuorumIsLost() {
+    void alphabeticallyFirstReachableNodeSendsWhenQuorumIsLost() {
         assertThat(
                         AlertSenderElection.senderRole(
                                 ALPHA, false, false, List.of(ALPHA, BRAVO), false))

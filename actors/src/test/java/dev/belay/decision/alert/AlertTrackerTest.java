@@ -25,24 +25,24 @@ class AlertTrackerTest {
     private static final class SimulatedNode {
         private AlertTracker tracker = AlertTracker.restore(List.of());
         private AlertTracker.SenderRole nonSenderRole = AlertTracker.SenderRole.FOLLOWER;
-        private Optional<Alert.Transition> outcomeWhenAbsent =
+        private Optional<Alert.Transition> outcomeOfVanishedConcern =
                 Optional.of(Alert.Transition.RESOLVED);
         private Instant now = START;
         private final List<String> sentTitles = new ArrayList<>();
         private final List<String> sentIncidentKeys = new ArrayList<>();
 
-        private void observe(Duration duration, boolean isSender, Concern... concerns) {
+        private void runFor(Duration duration, boolean isSender, Concern... concerns) {
             for (long second = 0; second < duration.toSeconds(); second++) {
                 now = now.plusSeconds(1);
-                var step =
+                var update =
                         tracker.update(
                                 List.of(concerns),
-                                _ -> outcomeWhenAbsent,
+                                _ -> outcomeOfVanishedConcern,
                                 now,
                                 isSender ? AlertTracker.SenderRole.SENDER : nonSenderRole);
-                tracker = step.next();
-                step.alerts().forEach(alert -> sentTitles.add(alert.title()));
-                step.alerts()
+                tracker = update.next();
+                update.alerts().forEach(alert -> sentTitles.add(alert.title()));
+                update.alerts()
                         .forEach(alert ->
                                 sentIncidentKeys.add(
                                         alert.concern().id() + " " + alert.startedAt()));
@@ -67,10 +67,10 @@ class AlertTrackerTest {
     void alertsOnceAfterDelayAndOnceWhenResolved() {
         var node = new SimulatedNode();
 
-        node.observe(Duration.ofSeconds(10), true, SERVER_LOST);
+        node.runFor(Duration.ofSeconds(10), true, SERVER_LOST);
         assertThat(node.sentTitles).isEmpty();
-        node.observe(Duration.ofHours(2), true, SERVER_LOST);
-        node.observe(Duration.ofHours(2), true);
+        node.runFor(Duration.ofHours(2), true, SERVER_LOST);
+        node.runFor(Duration.ofHours(2), true);
 
         assertThat(node.sentTitles)
                 .containsExactly("server/alpha is lost", "Resolved: server/alpha is lost");
@@ -79,14 +79,14 @@ class AlertTrackerTest {
     @Test
     void suppressesBriefAndFlappingProblems() {
         var node = new SimulatedNode();
-        node.observe(Duration.ofSeconds(5), true, SERVER_LOST);
-        node.observe(Duration.ofMinutes(5), true);
+        node.runFor(Duration.ofSeconds(5), true, SERVER_LOST);
+        node.runFor(Duration.ofMinutes(5), true);
         assertThat(node.sentTitles).isEmpty();
 
-        node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
+        node.runFor(Duration.ofMinutes(1), true, SERVER_LOST);
         for (int round = 0; round < 20; round++) {
-            node.observe(Duration.ofSeconds(5), true);
-            node.observe(Duration.ofSeconds(5), true, SERVER_LOST);
+            node.runFor(Duration.ofSeconds(5), true);
+            node.runFor(Duration.ofSeconds(5), true, SERVER_LOST);
         }
 
         assertThat(node.sentTitles).hasSize(1);
@@ -97,9 +97,9 @@ class AlertTrackerTest {
         var syncing = concern("vm/web", Urgency.NONE, Optional.empty());
         var node = new SimulatedNode();
 
-        node.observe(Duration.ofMinutes(9), true, syncing);
+        node.runFor(Duration.ofMinutes(9), true, syncing);
         assertThat(node.sentTitles).isEmpty();
-        node.observe(Duration.ofMinutes(2), true, syncing);
+        node.runFor(Duration.ofMinutes(2), true, syncing);
 
         assertThat(node.sentTitles).hasSize(1);
     }
@@ -111,17 +111,17 @@ class AlertTrackerTest {
     @Test
     void newSenderSendsRecentAlertsButNotOldAlerts() {
         var node = new SimulatedNode();
-        node.observe(
+        node.runFor(
                 Duration.ofMinutes(5),
                 false,
                 concern("node/witness", Urgency.SOON, Optional.empty()));
-        node.observe(
+        node.runFor(
                 Duration.ofSeconds(20),
                 false,
                 concern("node/witness", Urgency.SOON, Optional.empty()),
                 SERVER_LOST);
 
-        node.observe(
+        node.runFor(
                 Duration.ofSeconds(5),
                 true,
                 concern("node/witness", Urgency.SOON, Optional.empty()),
@@ -133,15 +133,15 @@ class AlertTrackerTest {
     /** Mail clients detect duplicate alerts by an ID that includes the start time. */
     @Test
     void allNodesIdentifyIncidentBySameStartTime() {
-        var withStartTime = concern("server/bravo", Urgency.SOON, Optional.of(START));
+        var concernWithStartTime = concern("server/bravo", Urgency.SOON, Optional.of(START));
         var node = new SimulatedNode();
         var otherNode = new SimulatedNode();
         for (int round = 0; round < 3; round++) {
             for (var observer : List.of(node, otherNode)) {
-                observer.observe(
-                        Duration.ofSeconds(16), observer == node, SERVER_LOST, withStartTime);
-                observer.observe(Duration.ofSeconds(3), true, SERVER_LOST, withStartTime);
-                observer.observe(Duration.ofSeconds(16), true);
+                observer.runFor(
+                        Duration.ofSeconds(16), observer == node, SERVER_LOST, concernWithStartTime);
+                observer.runFor(Duration.ofSeconds(3), true, SERVER_LOST, concernWithStartTime);
+                observer.runFor(Duration.ofSeconds(16), true);
             }
         }
 
@@ -156,12 +156,12 @@ class AlertTrackerTest {
      * named after b.
      */
     @Test
-    void alertsAgainWhenProblemIdChanges() {
+    void alertsAgainWhenConcernIdChanges() {
         var node = new SimulatedNode();
-        node.observe(
+        node.runFor(
                 Duration.ofMinutes(30), true, concern("vm/a", Urgency.NOW, Optional.of(START)));
 
-        node.observe(Duration.ofMinutes(1), true, concern("vm/b", Urgency.NOW, Optional.of(START)));
+        node.runFor(Duration.ofMinutes(1), true, concern("vm/b", Urgency.NOW, Optional.of(START)));
 
         assertThat(node.sentTitles)
                 .containsExactlyInAnyOrder(
@@ -170,40 +170,40 @@ class AlertTrackerTest {
 
     @Test
     void restartedNodeDoesNotRepeatDeliveredAlert() {
-        var oldProblem =
+        var oldConcern =
                 concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
         var node = new SimulatedNode();
 
         node.tracker =
                 AlertTracker.restore(
-                        List.of(new Alert(Alert.Transition.OPENED, oldProblem, START)));
-        node.observe(Duration.ofMinutes(5), true, oldProblem);
+                        List.of(new Alert(Alert.Transition.OPENED, oldConcern, START)));
+        node.runFor(Duration.ofMinutes(5), true, oldConcern);
         assertThat(node.sentTitles).isEmpty();
-        node.observe(Duration.ofMinutes(1), true);
+        node.runFor(Duration.ofMinutes(1), true);
 
         assertThat(node.sentTitles).containsExactly("Resolved: server/alpha is lost");
     }
 
     @Test
-    void standbySenderSendsOldAlertThatWasNeverDelivered() {
-        var oldProblem =
+    void standbyThatBecomesSenderSendsOldUndeliveredAlert() {
+        var oldConcern =
                 concern("server/alpha", Urgency.SOON, Optional.of(START.minusSeconds(3600)));
         var node = new SimulatedNode();
         node.nonSenderRole = AlertTracker.SenderRole.STANDBY;
-        node.observe(Duration.ofHours(1), false, oldProblem);
-        node.observe(Duration.ofSeconds(1), true, oldProblem);
+        node.runFor(Duration.ofHours(1), false, oldConcern);
+        node.runFor(Duration.ofSeconds(1), true, oldConcern);
         assertThat(node.sentTitles).containsExactly("server/alpha is lost");
     }
 
     @Test
     void alertStaysOpenWhileOutcomeIsUnknownAndRepeatsOnEscalation() {
         var node = new SimulatedNode();
-        node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
-        node.outcomeWhenAbsent = Optional.empty();
-        node.observe(Duration.ofHours(1), true);
-        node.observe(Duration.ofMinutes(1), true, SERVER_LOST);
+        node.runFor(Duration.ofMinutes(1), true, SERVER_LOST);
+        node.outcomeOfVanishedConcern = Optional.empty();
+        node.runFor(Duration.ofHours(1), true);
+        node.runFor(Duration.ofMinutes(1), true, SERVER_LOST);
         assertThat(node.sentTitles).hasSize(1);
-        node.observe(
+        node.runFor(
                 Duration.ofHours(1),
                 true,
                 concern(SERVER_LOST.id(), Urgency.NOW, Optional.empty()));
@@ -215,7 +215,7 @@ class AlertTrackerTest {
         var urgent = concern(SERVER_LOST.id(), Urgency.NOW, Optional.empty());
         var node = new SimulatedNode();
         List.of(urgent, SERVER_LOST, urgent)
-                .forEach(concern -> node.observe(Duration.ofHours(1), true, concern));
+                .forEach(concern -> node.runFor(Duration.ofHours(1), true, concern));
         assertThat(node.sentTitles).hasSize(2);
     }
 
@@ -223,8 +223,8 @@ class AlertTrackerTest {
     void resolvesOutageAlertEvenIfVmIsStillUnprotected() {
         var web = List.of(new VmName("web"));
         var node = new SimulatedNode();
-        node.outcomeWhenAbsent = Optional.empty();
-        node.observe(
+        node.outcomeOfVanishedConcern = Optional.empty();
+        node.runFor(
                 Duration.ofMinutes(1),
                 true,
                 new Concern(
@@ -237,8 +237,8 @@ class AlertTrackerTest {
                         "",
                         web,
                         List.of()));
-        node.outcomeWhenAbsent = Optional.of(Alert.Transition.RESOLVED);
-        node.observe(
+        node.outcomeOfVanishedConcern = Optional.of(Alert.Transition.RESOLVED);
+        node.runFor(
                 Duration.ofMinutes(1),
                 true,
                 new Concern(

@@ -22,13 +22,13 @@ class BackupPlanStateMachineTest {
     private static final VmName WEB = new VmName("web");
     private static final DailySchedule NIGHTLY =
             new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
-    private static final Instant PLANNED_AT = inBerlin("2027-03-26T15:00");
+    private static final Instant PLAN_CREATED_AT = inBerlin("2027-03-26T15:00");
 
     private BackupPlans state = BackupPlans.EMPTY;
 
     @BeforeEach
     void scheduleNightlyBackups() {
-        submit(PLANNED_AT, new PlanBackups(WEB, Optional.of(NIGHTLY)));
+        submit(PLAN_CREATED_AT, new PlanBackups(WEB, Optional.of(NIGHTLY)));
     }
 
     private Decision<BackupPlanEvent, Void> submit(Instant at, BackupPlanInput input) {
@@ -46,7 +46,7 @@ class BackupPlanStateMachineTest {
     private Decision<BackupPlanEvent, Void> recordAttempt(Instant at, boolean succeeded) {
         var directory = Optional.of("/backup/web").filter(_ -> succeeded);
         return submit(
-                at, new RecordAttempt(WEB, PLANNED_AT, new BackupAttempt(at, at, directory, "")));
+                at, new RecordAttempt(WEB, PLAN_CREATED_AT, new BackupAttempt(at, at, directory, "")));
     }
 
     private BackupPlan webPlan() {
@@ -59,8 +59,8 @@ class BackupPlanStateMachineTest {
 
     @Test
     void runsImmediatelyThenDailyEvenWhenDstSkipsTheHour() {
-        assertThat(isDue(PLANNED_AT)).isTrue();
-        recordAttempt(PLANNED_AT, true);
+        assertThat(isDue(PLAN_CREATED_AT)).isTrue();
+        recordAttempt(PLAN_CREATED_AT, true);
         assertThat(isDue(inBerlin("2027-03-27T02:29"))).isFalse();
         assertThat(isDue(inBerlin("2027-03-27T02:30"))).isTrue();
         recordAttempt(inBerlin("2027-03-27T02:30"), true);
@@ -71,7 +71,7 @@ class BackupPlanStateMachineTest {
 
     @Test
     void missedBackupsRaiseWarningAndTriggerSingleCatchUpRun() {
-        recordAttempt(PLANNED_AT, true);
+        recordAttempt(PLAN_CREATED_AT, true);
         assertThat(webPlan().needsAttention(inBerlin("2027-03-27T14:29"))).isFalse();
         assertThat(webPlan().needsAttention(inBerlin("2027-03-27T14:31"))).isTrue();
         var later = inBerlin("2027-04-02T10:00");
@@ -86,16 +86,16 @@ class BackupPlanStateMachineTest {
 
     @Test
     void retriesWithBackoffButNoLaterThanScheduledTime() {
-        recordAttempt(PLANNED_AT, false);
-        assertThat(webPlan().needsAttention(PLANNED_AT)).isTrue();
-        assertThat(webPlan().nextAttemptAt(PLANNED_AT)).isEqualTo(inBerlin("2027-03-26T15:05"));
-        recordAttempt(webPlan().nextAttemptAt(PLANNED_AT), false);
-        assertThat(webPlan().nextAttemptAt(PLANNED_AT)).isEqualTo(inBerlin("2027-03-26T15:15"));
+        recordAttempt(PLAN_CREATED_AT, false);
+        assertThat(webPlan().needsAttention(PLAN_CREATED_AT)).isTrue();
+        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(inBerlin("2027-03-26T15:05"));
+        recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
+        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(inBerlin("2027-03-26T15:15"));
         for (int retry = 0; retry < 6; retry++) {
-            recordAttempt(webPlan().nextAttemptAt(PLANNED_AT), false);
+            recordAttempt(webPlan().nextAttemptAt(PLAN_CREATED_AT), false);
         }
         var scheduledAt = inBerlin("2027-03-27T02:30");
-        assertThat(webPlan().nextAttemptAt(PLANNED_AT)).isEqualTo(scheduledAt);
+        assertThat(webPlan().nextAttemptAt(PLAN_CREATED_AT)).isEqualTo(scheduledAt);
 
         recordAttempt(scheduledAt, true);
 
@@ -106,34 +106,34 @@ class BackupPlanStateMachineTest {
     void attemptWithFutureTimestampDoesNotDelayBackup() {
         recordAttempt(inBerlin("2037-01-01T00:00"), true);
 
-        assertThat(isDue(PLANNED_AT)).isTrue();
+        assertThat(isDue(PLAN_CREATED_AT)).isTrue();
     }
 
     @Test
     void ignoresDuplicateAndStaleInputs() {
-        recordAttempt(PLANNED_AT, false);
-        assertThat(recordAttempt(PLANNED_AT, false)).isInstanceOf(Ignored.class);
-        assertThat(submit(PLANNED_AT.plusSeconds(1), new PlanBackups(WEB, Optional.of(NIGHTLY))))
+        recordAttempt(PLAN_CREATED_AT, false);
+        assertThat(recordAttempt(PLAN_CREATED_AT, false)).isInstanceOf(Ignored.class);
+        assertThat(submit(PLAN_CREATED_AT.plusSeconds(1), new PlanBackups(WEB, Optional.of(NIGHTLY))))
                 .isInstanceOf(Ignored.class);
         submit(
-                PLANNED_AT.plusSeconds(1),
+                PLAN_CREATED_AT.plusSeconds(1),
                 new PlanBackups(WEB, Optional.of(new DailySchedule("/other", 7, 3, 0, "UTC"))));
 
-        assertThat(recordAttempt(PLANNED_AT, true)).isInstanceOf(Ignored.class);
-        assertThat(isDue(PLANNED_AT.plusSeconds(1))).isTrue();
+        assertThat(recordAttempt(PLAN_CREATED_AT, true)).isInstanceOf(Ignored.class);
+        assertThat(isDue(PLAN_CREATED_AT.plusSeconds(1))).isTrue();
     }
 
     @Test
     void rejectsUnknownTimeZoneAndTooManyPlans() {
         var unknownZone = new DailySchedule("/backup", 7, 3, 0, "Europe/Atlantis");
-        assertThat(submit(PLANNED_AT, new PlanBackups(WEB, Optional.of(unknownZone))))
+        assertThat(submit(PLAN_CREATED_AT, new PlanBackups(WEB, Optional.of(unknownZone))))
                 .isInstanceOf(Rejected.class);
         for (int n = 1; n < BackupPlanStateMachine.MAX_PLANS; n++) {
-            submit(PLANNED_AT, new PlanBackups(new VmName("vm" + n), Optional.of(NIGHTLY)));
+            submit(PLAN_CREATED_AT, new PlanBackups(new VmName("vm" + n), Optional.of(NIGHTLY)));
         }
         var extraPlan = new PlanBackups(new VmName("more"), Optional.of(NIGHTLY));
-        assertThat(submit(PLANNED_AT, extraPlan)).isInstanceOf(Rejected.class);
-        submit(PLANNED_AT, new PlanBackups(WEB, Optional.empty()));
-        assertThat(submit(PLANNED_AT, extraPlan)).isInstanceOf(Accepted.class);
+        assertThat(submit(PLAN_CREATED_AT, extraPlan)).isInstanceOf(Rejected.class);
+        submit(PLAN_CREATED_AT, new PlanBackups(WEB, Optional.empty()));
+        assertThat(submit(PLAN_CREATED_AT, extraPlan)).isInstanceOf(Accepted.class);
     }
 }

@@ -9,7 +9,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -17,25 +17,25 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests which copies of a replicated VM's disks can be the source of a backup. A {@code RunRight}
+ * Tests which copies of a replicated VM's disks can be the source of a backup. A {@code ReplicaId}
  * identifies one instance of the VM on one server.
  */
 class CompleteDiskCopiesTest {
     private static final VmName WEB = new VmName("web");
     private static final Vm VM = Vm.create(VmSpec.of(WEB, 256), DesiredState.RUNNING, new Epoch(2));
-    private static final RunRight PRIMARY = runRight(1, "alpha");
-    private static final RunRight SECONDARY = runRight(2, "bravo");
+    private static final ReplicaId PRIMARY = replicaId(1, "alpha");
+    private static final ReplicaId SECONDARY = replicaId(2, "bravo");
 
-    private static RunRight runRight(long epoch, String server) {
-        return new RunRight(WEB, new Epoch(epoch), new ServerName(server), new Incarnation(1));
+    private static ReplicaId replicaId(long epoch, String server) {
+        return new ReplicaId(WEB, new Epoch(epoch), new ServerName(server), new Incarnation(1));
     }
 
     @Test
     void prefersSecondaryCopy() {
         assertThat(CompleteDiskCopies.of(new VmState.Lockstep(VM, PRIMARY, SECONDARY)))
-                .containsExactly(new BackupJob.InUse(SECONDARY), new BackupJob.InUse(PRIMARY));
+                .containsExactly(new BackupJob.DisksInUse(SECONDARY), new BackupJob.DisksInUse(PRIMARY));
         assertThat(CompleteDiskCopies.of(new VmState.Running(VM, PRIMARY)))
-                .containsExactly(new BackupJob.InUse(PRIMARY));
+                .containsExactly(new BackupJob.DisksInUse(PRIMARY));
     }
 
     /** A backup of a partially synced copy would be incomplete. */
@@ -63,6 +63,6 @@ class CompleteDiskCopiesTest {
                 VM.withDiskState(new Vm.DiskState(Set.of(SECONDARY.server()), DiskHistory.HAS_RUN))
                         .withMirror(SECONDARY);
         assertThat(CompleteDiskCopies.of(new VmState.Running(vm, PRIMARY)))
-                .containsExactly(new BackupJob.InUse(SECONDARY));
+                .containsExactly(new BackupJob.DisksInUse(SECONDARY));
     }
 }

@@ -9,19 +9,19 @@ import org.junit.jupiter.api.Test;
 
 class SnapshotRecordTest {
     private static final ServerName ALPHA = new ServerName("alpha");
-    private final SnapshotRecord firstAttempt = attempt("1");
-    private final SnapshotRecord secondAttempt = attempt("2");
+    private final SnapshotRecord firstAttempt = snapshotAttempt("1");
+    private final SnapshotRecord secondAttempt = snapshotAttempt("2");
 
-    private static SnapshotRecord attempt(String id) {
+    private static SnapshotRecord snapshotAttempt(String id) {
         return new SnapshotRecord(id, "vm", "pre", Instant.EPOCH, ALPHA, "", "");
     }
 
     @Test
     void nameCanBeReusedOnlyAfterSnapshotFails() {
-        assertThat(secondAttempt.appliedTo(List.of(firstAttempt))).containsExactly(firstAttempt);
-        assertThat(secondAttempt.failedWith("taken").appliedTo(List.of(firstAttempt)))
+        assertThat(secondAttempt.mergeInto(List.of(firstAttempt))).containsExactly(firstAttempt);
+        assertThat(secondAttempt.failedWith("taken").mergeInto(List.of(firstAttempt)))
                 .containsExactly(firstAttempt);
-        assertThat(secondAttempt.appliedTo(List.of(firstAttempt.failedWith("full"))))
+        assertThat(secondAttempt.mergeInto(List.of(firstAttempt.failedWith("full"))))
                 .containsExactly(secondAttempt);
     }
 
@@ -30,9 +30,9 @@ class SnapshotRecordTest {
         var saved = firstAttempt.savedIn(ALPHA, "/s/web-1");
         var presumedFailed = firstAttempt.failedWith("unreachable");
 
-        assertThat(saved.appliedTo(presumedFailed.appliedTo(List.of(firstAttempt))))
+        assertThat(saved.mergeInto(presumedFailed.mergeInto(List.of(firstAttempt))))
                 .containsExactly(saved);
-        assertThat(presumedFailed.appliedTo(saved.appliedTo(List.of(firstAttempt))))
+        assertThat(presumedFailed.mergeInto(saved.mergeInto(List.of(firstAttempt))))
                 .containsExactly(saved);
     }
 }

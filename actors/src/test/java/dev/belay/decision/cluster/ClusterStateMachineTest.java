@@ -1,6 +1,6 @@
 package dev.belay.decision.cluster;
 
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -8,8 +8,8 @@ import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Ignored;
 import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.Samples;
-import dev.belay.decision.cluster.ClusterState.Armed;
-import dev.belay.decision.cluster.ClusterState.Disarmed;
+import dev.belay.decision.cluster.ClusterState.FailoverEnabled;
+import dev.belay.decision.cluster.ClusterState.FailoverDisabled;
 import dev.belay.model.LeaseTerms;
 import java.time.Duration;
 import java.util.List;
@@ -31,7 +31,7 @@ class ClusterStateMachineTest {
     private ClusterState state = ClusterState.INITIAL;
 
     private Decision<ClusterEvent, ClusterAction> submit(ClusterInput input) {
-        var decision = ClusterStateMachine.decide(state, AT, input);
+        var decision = ClusterStateMachine.decide(state, NOW, input);
         if (decision instanceof Accepted<ClusterEvent, ClusterAction>(var events, var actions)) {
             for (var event : events) {
                 state = ClusterStateMachine.apply(state, event);
@@ -46,12 +46,12 @@ class ClusterStateMachineTest {
     @Test
     void rearmsWhenDisarmPeriodExpires() {
         submit(DISARM);
-        assertThat(state).isEqualTo(new Disarmed(1, Samples.DISARM_PERIOD, Optional.empty()));
+        assertThat(state).isEqualTo(new FailoverDisabled(1, Samples.DISARM_PERIOD, Optional.empty()));
         assertThat(ClusterStateMachine.pendingActions(state))
                 .isEqualTo(List.of(new ClusterAction.ScheduleRearm(1, Samples.DISARM_PERIOD)));
 
         submit(new ClusterInput.DisarmExpired(1));
-        assertThat(state).isEqualTo(new Armed(1, Optional.empty()));
+        assertThat(state).isEqualTo(new FailoverEnabled(1, Optional.empty()));
     }
 
     @Test
@@ -59,7 +59,7 @@ class ClusterStateMachineTest {
         submit(DISARM);
         submit(new ClusterInput.Arm());
 
-        assertThat(state).isEqualTo(new Armed(1, Optional.empty()));
+        assertThat(state).isEqualTo(new FailoverEnabled(1, Optional.empty()));
         assertThat(submit(new ClusterInput.Arm())).isInstanceOf(Ignored.class);
         assertThat(submit(new ClusterInput.DisarmExpired(1))).isInstanceOf(Ignored.class);
     }
@@ -104,13 +104,13 @@ class ClusterStateMachineTest {
         "PT-1S, PT30M"
     })
     void remainingTimeNeverExceedsFullPeriod(Duration elapsed, Duration remaining) {
-        assertThat(Samples.DISARM_PERIOD.remaining(AT.plus(elapsed))).isEqualTo(remaining);
+        assertThat(Samples.DISARM_PERIOD.remaining(NOW.plus(elapsed))).isEqualTo(remaining);
     }
 
     private static final LeaseTerms LONGER_LEASE_TERMS =
             new LeaseTerms(
                     Duration.ofSeconds(5),
-                    Samples.LEASE_TERMS.renewal(),
+                    Samples.LEASE_TERMS.renewalInterval(),
                     Samples.LEASE_TERMS.margin());
 
     @Test
@@ -134,12 +134,12 @@ class ClusterStateMachineTest {
 
     @Test
     void staysDisarmedWhenLeaseTermsAreSet() {
-        var disarmed = new Disarmed(1, Samples.DISARM_PERIOD, Optional.empty());
+        var disarmed = new FailoverDisabled(1, Samples.DISARM_PERIOD, Optional.empty());
 
         assertThat(
                         ClusterStateMachine.apply(
-                                disarmed, new ClusterEvent.LeaseTermsSet(AT, LONGER_LEASE_TERMS)))
-                .isEqualTo(new Disarmed(1, Samples.DISARM_PERIOD, Optional.of(LONGER_LEASE_TERMS)));
+                                disarmed, new ClusterEvent.LeaseTermsSet(NOW, LONGER_LEASE_TERMS)))
+                .isEqualTo(new FailoverDisabled(1, Samples.DISARM_PERIOD, Optional.of(LONGER_LEASE_TERMS)));
     }
 
     @Test
@@ -153,10 +153,10 @@ class ClusterStateMachineTest {
 
     @Test
     void explainsMismatchBetweenNodeAndClusterLeaseTerms() {
-        assertThat(ClusterStateMachine.checkLeaseTerms(LONGER_LEASE_TERMS, LONGER_LEASE_TERMS))
+        assertThat(ClusterStateMachine.leaseTermsMismatch(LONGER_LEASE_TERMS, LONGER_LEASE_TERMS))
                 .isEmpty();
         assertThat(
-                        ClusterStateMachine.checkLeaseTerms(LONGER_LEASE_TERMS, Samples.LEASE_TERMS)
+                        ClusterStateMachine.leaseTermsMismatch(LONGER_LEASE_TERMS, Samples.LEASE_TERMS)
                                 .orElseThrow())
                 .contains(
                         "node has belay.lease { duration = 3000 ms",

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class QuorumStatusTest {
-    private static List<ServerName> names(String text) {
+    private static List<ServerName> serverNames(String text) {
         return Arrays.stream(text.split(" "))
                 .filter(name -> !name.isEmpty())
                 .map(ServerName::new)
@@ -29,9 +29,9 @@ class QuorumStatusTest {
         "'', '', a, true",
     })
     void toleratesNodeLossOnlyIfMajorityRemains(
-            String voters, String unreachable, String node, boolean canLose) {
-        var quorum = new QuorumStatus(names(voters), names(unreachable));
-        assertThat(quorum.canLose(new ServerName(node))).isEqualTo(canLose);
-        assertThat(quorum.quorumLossWarning(new ServerName(node)).isEmpty()).isEqualTo(canLose);
+            String voters, String unreachable, String lostNode, boolean canLose) {
+        var quorum = new QuorumStatus(serverNames(voters), serverNames(unreachable));
+        assertThat(quorum.canLose(new ServerName(lostNode))).isEqualTo(canLose);
+        assertThat(quorum.quorumLossWarning(new ServerName(lostNode)).isEmpty()).isEqualTo(canLose);
     }
 }

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.cluster.DisarmPeriod;
 import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Schedule;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.ObservedClusterBuilder;
 import dev.belay.decision.status.ObservedNode;
@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class DrillScheduleTest {
     private static final Instant NOW = Instant.parse("2026-12-23T03:00:00Z");
     private static final DrillPlan PLAN =
-            new DrillPlan(Optional.of(new TimeOfDay(3, 0, "UTC", false)), Instant.EPOCH, List.of());
+            new DrillPlan(Optional.of(new Schedule(3, 0, "UTC", false)), Instant.EPOCH, List.of());
 
     private static List<String> startedDrills(ObservedCluster cluster, boolean isUpdating) {
         return cluster.nodes().stream()
@@ -35,13 +35,13 @@ class DrillScheduleTest {
     }
 
     @Test
-    void drillIsStartedBySingleNodeOtherThanTarget() {
+    void exactlyOneNodeStartsDrillAndIsolatesAnotherNode() {
         assertThat(startedDrills(new ObservedClusterBuilder().build(), false))
                 .containsExactly("%s isolates %s".formatted(BETA, ALPHA));
     }
 
     @Test
-    void skipsDrillWhenClusterIsDegradedOrDisarmedOrUpdating() {
+    void skipsDrillWhenDegradedOrUpdatingOrFailoverIsDisabled() {
         var betaFenced = new ObservedClusterBuilder().withFencedServer(BETA);
         var disarmed =
                 new ObservedClusterBuilder()

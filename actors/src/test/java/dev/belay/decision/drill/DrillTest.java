@@ -1,12 +1,12 @@
 package dev.belay.decision.drill;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.status.ObservedClusterBuilder.lockstepVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.mirroredVm;
 import static dev.belay.decision.status.ObservedClusterBuilder.sharedDiskVm;
@@ -19,7 +19,7 @@ import dev.belay.decision.status.VmForecast.Outcome;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Waiting;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -41,7 +41,7 @@ class DrillTest {
 
     private static final Present LOCKSTEP_VM_AFTER_TAKEOVER =
             new Running(
-                    LOCKSTEP_VM.vm(), new RunRight(LOCKSTEP_VM.vm().spec().name(), E8, GAMMA, I1));
+                    LOCKSTEP_VM.vm(), new ReplicaId(LOCKSTEP_VM.vm().spec().name(), EPOCH_8, GAMMA, INCARNATION_1));
 
     private static final ObservedClusterBuilder FAILED_OVER_CLUSTER =
             new ObservedClusterBuilder()
@@ -60,7 +60,7 @@ class DrillTest {
     private static Drill startDrill() {
         assertThat(refusalReason(HEALTHY_CLUSTER)).isEmpty();
         return Drill.start(
-                HEALTHY_CLUSTER.forecastLossOf(ALPHA), HEALTHY_CLUSTER.build().vms(), AT);
+                HEALTHY_CLUSTER.forecastLossOf(ALPHA), HEALTHY_CLUSTER.build().vms(), NOW);
     }
 
     @Test
@@ -79,7 +79,7 @@ class DrillTest {
                         tuple("shop", Outcome.RUNS_ON, BETA),
                         tuple("twin", Outcome.TAKEN_OVER, GAMMA),
                         tuple("web", Outcome.BOOTS, BETA));
-        assertThat(drill.isAsForecast()).isTrue();
+        assertThat(drill.matchesForecast()).isTrue();
         assertThat(drill.stage()).isEqualTo(Stage.CUT);
     }
 
@@ -97,12 +97,12 @@ class DrillTest {
                 .contains("went as predicted");
         assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).summary())
                 .contains("alpha has not rejoined");
-        assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).isAsForecast())
+        assertThat(awaitingRejoin.update(FAILED_OVER_CLUSTER.build(), true, true).matchesForecast())
                 .isFalse();
     }
 
     @Test
-    void vmStillDownAfterIsolationContradictsForecast() {
+    void forecastIsMissedWhenVmStaysDown() {
         var waitingVm = new Waiting(sharedDiskVm("web", ALPHA, 1024, 0).vm(), List.of());
         var cluster =
                 new ObservedClusterBuilder()
@@ -115,7 +115,7 @@ class DrillTest {
                 .isEmpty();
         drill = drill.update(cluster.build(), true, true);
 
-        assertThat(drill.isAsForecast()).isFalse();
+        assertThat(drill.matchesForecast()).isFalse();
         assertThat(drill.summary())
                 .contains("not go as predicted for web.", "alpha has not rejoined");
     }
@@ -128,7 +128,7 @@ class DrillTest {
                         .update(HEALTHY_CLUSTER.build(), true, false);
 
         assertThat(drill.stage()).isEqualTo(Stage.BACK);
-        assertThat(drill.isAsForecast()).isFalse();
+        assertThat(drill.matchesForecast()).isFalse();
         assertThat(drill.summary()).contains("alpha", "not tested");
     }
 

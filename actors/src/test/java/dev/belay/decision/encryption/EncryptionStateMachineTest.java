@@ -21,7 +21,7 @@ class EncryptionStateMachineTest {
 
     private EncryptionState state = EncryptionState.INITIAL;
 
-    private void assertAccepted(EncryptionInput input) {
+    private void applySuccessfully(EncryptionInput input) {
         assertThat(EncryptionStateMachine.decide(state, NOW, input)).isInstanceOf(Accepted.class);
         if (EncryptionStateMachine.decide(state, NOW, input)
                 instanceof Accepted<EncryptionEvent, Void>(var events, _)) {
@@ -40,47 +40,47 @@ class EncryptionStateMachineTest {
 
     @Test
     void closesPlaintextPortsOnlyAfterAllNodesEncrypt() {
-        var close = new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA, BRAVO));
-        assertAccepted(new EncryptionInput.SetEnabled(true));
-        assertAccepted(publishKey(ALPHA, KEY, true));
-        assertIgnored(close);
-        assertAccepted(publishKey(BRAVO, OTHER_KEY, false));
-        assertIgnored(close);
-        assertAccepted(publishKey(BRAVO, OTHER_KEY, true));
-        assertAccepted(close);
+        var closePorts = new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA, BRAVO));
+        applySuccessfully(new EncryptionInput.SetEnabled(true));
+        applySuccessfully(publishKey(ALPHA, KEY, true));
+        assertIgnored(closePorts);
+        applySuccessfully(publishKey(BRAVO, OTHER_KEY, false));
+        assertIgnored(closePorts);
+        applySuccessfully(publishKey(BRAVO, OTHER_KEY, true));
+        applySuccessfully(closePorts);
 
-        assertThat(state.plaintextClosed()).isTrue();
+        assertThat(state.mayClosePlaintextPorts()).isTrue();
         assertThat(state.version()).isEqualTo(5);
     }
 
     @Test
     void defaultDoesNotOverrideExplicitChoice() {
-        assertAccepted(new EncryptionInput.EnableByDefault());
+        applySuccessfully(new EncryptionInput.EnableByDefault());
         assertThat(state.enabled()).isTrue();
-        assertAccepted(new EncryptionInput.SetEnabled(false));
+        applySuccessfully(new EncryptionInput.SetEnabled(false));
         assertIgnored(new EncryptionInput.EnableByDefault());
         assertIgnored(new EncryptionInput.SetEnabled(false));
     }
 
     @Test
     void reopensPlaintextPortsWhenEncryptionIsDisabled() {
-        assertAccepted(new EncryptionInput.SetEnabled(true));
-        assertAccepted(publishKey(ALPHA, KEY, true));
-        assertAccepted(new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA)));
-        assertAccepted(new EncryptionInput.SetEnabled(false));
+        applySuccessfully(new EncryptionInput.SetEnabled(true));
+        applySuccessfully(publishKey(ALPHA, KEY, true));
+        applySuccessfully(new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA)));
+        applySuccessfully(new EncryptionInput.SetEnabled(false));
 
-        assertThat(state.plaintextClosed()).isFalse();
+        assertThat(state.mayClosePlaintextPorts()).isFalse();
         assertIgnored(new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA)));
     }
 
     /** A node that has lost its key cannot decrypt traffic, so it needs the plaintext ports. */
     @Test
     void forgettingKeyDisablesEncryption() {
-        assertAccepted(new EncryptionInput.SetEnabled(true));
-        assertAccepted(publishKey(ALPHA, KEY, true));
-        assertAccepted(publishKey(BRAVO, OTHER_KEY, true));
-        assertAccepted(new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA, BRAVO)));
-        assertAccepted(new EncryptionInput.ForgetKey(BRAVO));
+        applySuccessfully(new EncryptionInput.SetEnabled(true));
+        applySuccessfully(publishKey(ALPHA, KEY, true));
+        applySuccessfully(publishKey(BRAVO, OTHER_KEY, true));
+        applySuccessfully(new EncryptionInput.ClosePlaintextPorts(List.of(ALPHA, BRAVO)));
+        applySuccessfully(new EncryptionInput.ForgetKey(BRAVO));
 
         assertThat(state.enabled()).isFalse();
         assertThat(state.keyOf(BRAVO)).isEmpty();
@@ -89,7 +89,7 @@ class EncryptionStateMachineTest {
 
     @Test
     void rejectsDuplicateOrMalformedKey() {
-        assertAccepted(publishKey(ALPHA, KEY, false));
+        applySuccessfully(publishKey(ALPHA, KEY, false));
         assertIgnored(publishKey(ALPHA, KEY, false));
 
         assertThat(EncryptionStateMachine.decide(state, NOW, publishKey(BRAVO, KEY, false)))
@@ -104,8 +104,8 @@ class EncryptionStateMachineTest {
      */
     @Test
     void replayedJoinCannotReplaceKey() {
-        assertAccepted(new EncryptionInput.SetEnabled(true));
-        assertAccepted(new EncryptionInput.Admit(BRAVO, "10.0.0.12", KEY));
+        applySuccessfully(new EncryptionInput.SetEnabled(true));
+        applySuccessfully(new EncryptionInput.Admit(BRAVO, "10.0.0.12", KEY));
         assertIgnored(new EncryptionInput.Admit(BRAVO, "10.0.0.12", KEY));
 
         assertThat(
@@ -123,43 +123,43 @@ class EncryptionStateMachineTest {
      */
     @Test
     void newNodeStartsEncryptedOnlyIfPlaintextPortsAreClosed() {
-        assertAccepted(new EncryptionInput.SetEnabled(true));
-        assertAccepted(new EncryptionInput.Admit(BRAVO, "10.0.0.12", KEY));
+        applySuccessfully(new EncryptionInput.SetEnabled(true));
+        applySuccessfully(new EncryptionInput.Admit(BRAVO, "10.0.0.12", KEY));
         assertThat(state.keyOf(BRAVO)).contains(new NodeKey(BRAVO, "10.0.0.12", KEY, false, false));
 
-        assertAccepted(publishKey(BRAVO, KEY, true));
-        assertAccepted(new EncryptionInput.ClosePlaintextPorts(List.of(BRAVO)));
-        assertAccepted(new EncryptionInput.Admit(ALPHA, "10.0.0.11", OTHER_KEY));
+        applySuccessfully(publishKey(BRAVO, KEY, true));
+        applySuccessfully(new EncryptionInput.ClosePlaintextPorts(List.of(BRAVO)));
+        applySuccessfully(new EncryptionInput.Admit(ALPHA, "10.0.0.11", OTHER_KEY));
         assertThat(state.keyOf(ALPHA))
                 .contains(new NodeKey(ALPHA, "10.0.0.11", OTHER_KEY, true, true));
     }
 
     @Test
-    void publishesNextKeyBeforeUsingIt() {
+    void rotationPublishesNextKeyBeforeUsingIt() {
         assertThat(EncryptionStateMachine.decide(state, NOW, new EncryptionInput.RenewKey(ALPHA)))
                 .isInstanceOf(Rejected.class);
-        assertAccepted(publishKey(ALPHA, KEY, true));
-        assertAccepted(new EncryptionInput.RenewKey(ALPHA));
+        applySuccessfully(publishKey(ALPHA, KEY, true));
+        applySuccessfully(new EncryptionInput.RenewKey(ALPHA));
         assertIgnored(new EncryptionInput.RenewKey(ALPHA));
-        assertThat(state.pendingRenewals()).containsExactly(ALPHA);
+        assertThat(state.pendingRotations()).containsExactly(ALPHA);
 
-        assertAccepted(
+        applySuccessfully(
                 new EncryptionInput.PublishKey(
                         new NodeKey(ALPHA, "10.0.0.11", KEY, true, false, Optional.of(OTHER_KEY))));
         assertIgnored(new EncryptionInput.RenewKey(ALPHA));
-        assertThat(state.pendingRenewals()).isEmpty();
+        assertThat(state.pendingRotations()).isEmpty();
         assertThat(EncryptionStateMachine.decide(state, NOW, publishKey(BRAVO, OTHER_KEY, false)))
                 .isInstanceOf(Rejected.class);
 
-        assertAccepted(publishKey(ALPHA, OTHER_KEY, true));
+        applySuccessfully(publishKey(ALPHA, OTHER_KEY, true));
         assertThat(state.keyOf(ALPHA).flatMap(NodeKey::nextKey)).isEmpty();
-        assertAccepted(new EncryptionInput.RenewKey(ALPHA));
+        applySuccessfully(new EncryptionInput.RenewKey(ALPHA));
     }
 
     @Test
     void newKeyReplacesOldKey() {
-        assertAccepted(publishKey(ALPHA, KEY, false));
-        assertAccepted(publishKey(ALPHA, OTHER_KEY, false));
+        applySuccessfully(publishKey(ALPHA, KEY, false));
+        applySuccessfully(publishKey(ALPHA, OTHER_KEY, false));
 
         assertThat(state.keys()).hasSize(1);
         assertThat(state.keyOf(ALPHA)).map(NodeKey::key).contains(OTHER_KEY);

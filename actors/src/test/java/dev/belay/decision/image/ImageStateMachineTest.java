@@ -55,8 +55,8 @@ class ImageStateMachineTest {
 
     @Test
     void limitsNumberOfImages() {
-        for (int k = 0; k < ImageStateMachine.MAX_IMAGES; k++) {
-            submit(new ImageInput.AddImage(image("image" + k, "a")));
+        for (int i = 0; i < ImageStateMachine.MAX_IMAGES; i++) {
+            submit(new ImageInput.AddImage(image("image" + i, "a")));
         }
 
         assertRejected(new ImageInput.AddImage(image("another", "a")), Reason.CONFLICT);

@@ -71,10 +71,10 @@ class MembershipStateMachineTest {
         createCluster();
         join("bravo", false);
         join("witness", true);
-        assertThat(join("delta", false, "10.0.0.2", Optional.of("bravo"))).isEmpty();
+        assertThat(tryJoinWithNewToken("delta", false, "10.0.0.2", Optional.of("bravo"))).isEmpty();
 
         assertThat(voterIds()).containsExactly("alpha", "witness.3", "delta.4");
-        assertThat(join("bravo", false, "10.0.0.9", Optional.empty()))
+        assertThat(tryJoinWithNewToken("bravo", false, "10.0.0.9", Optional.empty()))
                 .get()
                 .asString()
                 .contains("former member", "--name");
@@ -86,10 +86,10 @@ class MembershipStateMachineTest {
         join("bravo", false);
         join("witness", true);
 
-        assertThat(submit(new MembershipInput.Remove(name("alpha"), Optional.empty()))).isEmpty();
+        assertThat(submit(new MembershipInput.Remove(serverName("alpha"), Optional.empty()))).isEmpty();
 
         assertThat(voterIds()).containsExactly("bravo.2");
-        assertThat(submit(new MembershipInput.Remove(name("bravo"), Optional.empty())))
+        assertThat(submit(new MembershipInput.Remove(serverName("bravo"), Optional.empty())))
                 .get()
                 .asString()
                 .contains("only server");
@@ -98,23 +98,23 @@ class MembershipStateMachineTest {
     @Test
     void tokenAdmitsOneMachineAndAllowsRetries() {
         createCluster();
-        invite("token");
-        assertThat(requestJoin("token", "bravo", "10.0.0.2")).isEmpty();
+        createJoinToken("token");
+        assertThat(tryJoin("token", "bravo", "10.0.0.2")).isEmpty();
         var membersAfterJoin = members;
 
-        assertThat(requestJoin("token", "bravo", "10.0.0.2")).isEmpty();
+        assertThat(tryJoin("token", "bravo", "10.0.0.2")).isEmpty();
         assertThat(members).isEqualTo(membersAfterJoin);
-        assertThat(requestJoin("token", "charlie", "10.0.0.3"))
+        assertThat(tryJoin("token", "charlie", "10.0.0.3"))
                 .get()
                 .asString()
                 .contains("used by bravo");
-        assertThat(requestJoin("token", "bravo", "10.0.0.3"))
+        assertThat(tryJoin("token", "bravo", "10.0.0.3"))
                 .get()
                 .asString()
                 .contains("another machine");
 
         now = START.plus(Duration.ofMinutes(61));
-        assertThat(requestJoin("token", "bravo", "10.0.0.2"))
+        assertThat(tryJoin("token", "bravo", "10.0.0.2"))
                 .get()
                 .asString()
                 .contains("used by bravo");
@@ -123,32 +123,32 @@ class MembershipStateMachineTest {
     @Test
     void explainsWhyJoinIsRejected() {
         createCluster();
-        invite("old");
+        createJoinToken("old");
         now = START.plus(Duration.ofMinutes(61));
-        assertThat(requestJoin("old", "bravo", "10.0.0.2")).get().asString().contains("expired");
-        assertThat(requestJoin("foreign", "bravo", "10.0.0.2"))
+        assertThat(tryJoin("old", "bravo", "10.0.0.2")).get().asString().contains("expired");
+        assertThat(tryJoin("foreign", "bravo", "10.0.0.2"))
                 .get()
                 .asString()
                 .contains("does not belong", "belay server add");
-        invite("good");
-        assertThat(requestJoin("good", "alpha", "10.0.0.2")).get().asString().contains("--name");
-        assertThat(requestJoin("good", "bravo", "10.0.0.1")).get().asString().contains("--address");
+        createJoinToken("good");
+        assertThat(tryJoin("good", "alpha", "10.0.0.2")).get().asString().contains("--name");
+        assertThat(tryJoin("good", "bravo", "10.0.0.1")).get().asString().contains("--address");
         assertThat(
                         submit(
                                 new MembershipInput.Join(
                                         "good",
-                                        name("bravo"),
+                                        serverName("bravo"),
                                         false,
                                         "10.0.0.2",
-                                        Optional.of(name("alpha")),
+                                        Optional.of(serverName("alpha")),
                                         Optional.of("alpha may run VMs"))))
                 .contains("alpha may run VMs");
         assertThat(members.nodes()).hasSize(1);
-        assertThat(requestJoin("good", "bravo", "10.0.0.2")).isEmpty();
+        assertThat(tryJoin("good", "bravo", "10.0.0.2")).isEmpty();
     }
 
     @Test
-    void rejectsInvitationBeforeClusterIsCreated() {
+    void refusesToCreateJoinTokenBeforeClusterExists() {
         assertThat(submit(new MembershipInput.Invite("token")))
                 .get()
                 .asString()
@@ -157,7 +157,7 @@ class MembershipStateMachineTest {
     }
 
     private void createCluster() {
-        var founder = new Member(name("alpha"), false, "10.0.0.1", "alpha");
+        var founder = new Member(serverName("alpha"), false, "10.0.0.1", "alpha");
         assertThat(submit(new MembershipInput.CreateCluster(founder))).isEmpty();
         assertThat(submit(new MembershipInput.CreateCluster(founder))).isEmpty();
         assertThat(members.nodes()).containsExactly(founder);
@@ -165,31 +165,31 @@ class MembershipStateMachineTest {
 
     private void join(String name, boolean isWitness) {
         var address = "10.0.0." + (members.nodes().size() + 1);
-        assertThat(join(name, isWitness, address, Optional.empty())).isEmpty();
+        assertThat(tryJoinWithNewToken(name, isWitness, address, Optional.empty())).isEmpty();
     }
 
-    private Optional<String> join(
+    private Optional<String> tryJoinWithNewToken(
             String name, boolean isWitness, String address, Optional<String> replacedNode) {
         var token = "token of " + name + " at " + address;
-        invite(token);
+        createJoinToken(token);
         return submit(
                 new MembershipInput.Join(
                         token,
-                        name(name),
+                        serverName(name),
                         isWitness,
                         address,
                         replacedNode.map(ServerName::new),
                         Optional.empty()));
     }
 
-    private void invite(String tokenHash) {
+    private void createJoinToken(String tokenHash) {
         assertThat(submit(new MembershipInput.Invite(tokenHash))).isEmpty();
     }
 
-    private Optional<String> requestJoin(String tokenHash, String name, String address) {
+    private Optional<String> tryJoin(String tokenHash, String name, String address) {
         return submit(
                 new MembershipInput.Join(
-                        tokenHash, name(name), false, address, Optional.empty(), Optional.empty()));
+                        tokenHash, serverName(name), false, address, Optional.empty(), Optional.empty()));
     }
 
     private List<String> voterIds() {
@@ -208,7 +208,7 @@ class MembershipStateMachineTest {
         };
     }
 
-    private static ServerName name(String name) {
+    private static ServerName serverName(String name) {
         return new ServerName(name);
     }
 }

@@ -17,7 +17,7 @@ class NodeRemovalCheckTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final QuorumStatus ALL_REACHABLE =
             new QuorumStatus(List.of(ALPHA, BRAVO), List.of());
-    private static final ServerState UNKNOWN_SERVER = new ServerState.Unknown();
+    private static final ServerState NEVER_ADMITTED = new ServerState.Unknown();
     private static final ServerState LIVE_SERVER =
             new ServerState.Live(
                     new ServerState.Server(
@@ -26,7 +26,7 @@ class NodeRemovalCheckTest {
                     FailureHistory.NONE,
                     Optional.empty());
 
-    private static String refusalReason(
+    private static String refusalToRemoveAlpha(
             boolean reachable, boolean onlyVoter, QuorumStatus quorum, ServerState state) {
         return new NodeRemovalCheck(ALPHA, reachable, onlyVoter, quorum, state, false)
                 .refusalReason(List.of())
@@ -35,30 +35,30 @@ class NodeRemovalCheckTest {
 
     @Test
     void refusesToRemoveVoterNeededForQuorum() {
-        assertThat(refusalReason(true, false, ALL_REACHABLE, UNKNOWN_SERVER)).isEmpty();
-        assertThat(refusalReason(true, true, ALL_REACHABLE, UNKNOWN_SERVER))
+        assertThat(refusalToRemoveAlpha(true, false, ALL_REACHABLE, NEVER_ADMITTED)).isEmpty();
+        assertThat(refusalToRemoveAlpha(true, true, ALL_REACHABLE, NEVER_ADMITTED))
                 .contains("only voting node");
         assertThat(
-                        refusalReason(
+                        refusalToRemoveAlpha(
                                 true,
                                 false,
                                 new QuorumStatus(ALL_REACHABLE.voters(), List.of(BRAVO)),
-                                UNKNOWN_SERVER))
+                                NEVER_ADMITTED))
                 .contains("bravo is unreachable");
         assertThat(
-                        refusalReason(
+                        refusalToRemoveAlpha(
                                 false,
                                 false,
                                 new QuorumStatus(ALL_REACHABLE.voters(), List.of(ALPHA)),
-                                UNKNOWN_SERVER))
+                                NEVER_ADMITTED))
                 .isEmpty();
     }
 
     @Test
     void refusesToRemoveServerThatMayRunVms() {
-        assertThat(refusalReason(true, false, ALL_REACHABLE, LIVE_SERVER))
+        assertThat(refusalToRemoveAlpha(true, false, ALL_REACHABLE, LIVE_SERVER))
                 .contains("belay server maintenance alpha");
-        assertThat(refusalReason(false, false, ALL_REACHABLE, LIVE_SERVER))
+        assertThat(refusalToRemoveAlpha(false, false, ALL_REACHABLE, LIVE_SERVER))
                 .contains("not been fenced");
     }
 }

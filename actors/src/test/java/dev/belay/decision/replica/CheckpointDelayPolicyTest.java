@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
  * the guest. The budget is the preferred delay.
  */
 class CheckpointDelayPolicyTest {
-    private static final Duration BUDGET = Duration.ofMillis(400);
+    private static final Duration PREFERRED_DELAY = Duration.ofMillis(400);
     private static final Bounds BOUNDS = new Bounds(Duration.ofMillis(100), Duration.ofSeconds(1));
 
     private static Sample sample(int checkpoints, int onDemandCheckpoints, long pauseMillis) {
@@ -25,7 +25,7 @@ class CheckpointDelayPolicyTest {
     }
 
     private static Duration nextDelay(Duration delay, long pauseMillis) {
-        return CheckpointDelayPolicy.nextDelay(delay, sample(10, 0, pauseMillis), BUDGET, BOUNDS);
+        return CheckpointDelayPolicy.nextDelay(delay, sample(10, 0, pauseMillis), PREFERRED_DELAY, BOUNDS);
     }
 
     /**
@@ -34,7 +34,7 @@ class CheckpointDelayPolicyTest {
      * @param pauseForDelay maps a delay to the resulting checkpoint pause, both in milliseconds
      */
     private static Set<Long> steadyStateDelays(LongUnaryOperator pauseForDelay) {
-        var delay = BUDGET;
+        var delay = PREFERRED_DELAY;
         var delays = new HashSet<Long>();
         for (var round = 0; round < 40; round++) {
             delay = nextDelay(delay, pauseForDelay.applyAsLong(delay.toMillis()));
@@ -47,15 +47,15 @@ class CheckpointDelayPolicyTest {
 
     /** Short pauses must not lead to more frequent checkpoints. */
     @Test
-    void usesFullBudgetWhenPausesAreShort() {
+    void usesPreferredDelayWhenPausesAreShort() {
         for (var pause : List.of(1, 5, 30, 50, 100, 200)) {
             assertThat(steadyStateDelays(_ -> pause)).as("%d ms", pause).containsExactly(400L);
         }
-        assertThat(nextDelay(Duration.ofMillis(190), 20)).isEqualTo(BUDGET);
+        assertThat(nextDelay(Duration.ofMillis(190), 20)).isEqualTo(PREFERRED_DELAY);
     }
 
     @Test
-    void exceedsBudgetWhenPausesWouldStarveGuest() {
+    void extendsDelayWhenPausesWouldStarveGuest() {
         assertThat(steadyStateDelays(_ -> 300)).containsExactly(600L);
         assertThat(steadyStateDelays(_ -> 900)).containsExactly(1000L);
         assertThat(steadyStateDelays(delay -> delay * 3 / 4))
@@ -64,9 +64,9 @@ class CheckpointDelayPolicyTest {
     }
 
     @Test
-    void returnsToBudgetWhenPausesShrink() {
-        assertThat(nextDelay(Duration.ofMillis(600), 50)).isEqualTo(BUDGET);
-        assertThat(nextDelay(Duration.ofMillis(420), 200)).isEqualTo(BUDGET);
+    void returnsToPreferredDelayWhenPausesShrink() {
+        assertThat(nextDelay(Duration.ofMillis(600), 50)).isEqualTo(PREFERRED_DELAY);
+        assertThat(nextDelay(Duration.ofMillis(420), 200)).isEqualTo(PREFERRED_DELAY);
     }
 
     @Test
@@ -81,29 +81,29 @@ class CheckpointDelayPolicyTest {
     @Test
     void ignoresSampleWithTooFewCheckpoints() {
         var smallSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE - 1, 0, 900);
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, smallSample, BUDGET, BOUNDS))
-                .isEqualTo(BUDGET);
+        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, smallSample, PREFERRED_DELAY, BOUNDS))
+                .isEqualTo(PREFERRED_DELAY);
         var sufficientSample = sample(CheckpointDelayPolicy.MIN_SAMPLE_SIZE, 0, 900);
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sufficientSample, BUDGET, BOUNDS))
-                .isNotEqualTo(BUDGET);
+        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, sufficientSample, PREFERRED_DELAY, BOUNDS))
+                .isNotEqualTo(PREFERRED_DELAY);
     }
 
     @Test
     void ignoresSampleWhenMostCheckpointsWereOnDemand() {
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 6, 350), BUDGET, BOUNDS))
-                .isEqualTo(BUDGET);
+        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, sample(10, 6, 350), PREFERRED_DELAY, BOUNDS))
+                .isEqualTo(PREFERRED_DELAY);
     }
 
     @Test
-    void clampsBudgetToBounds() {
-        var withLargeBudget =
+    void clampsPreferredDelayToBounds() {
+        var clampedDown =
                 CheckpointDelayPolicy.nextDelay(
-                        BUDGET, sample(10, 0, 200), Duration.ofSeconds(5), BOUNDS);
-        assertThat(withLargeBudget).isEqualTo(BOUNDS.longest());
-        var withSmallBudget =
+                        PREFERRED_DELAY, sample(10, 0, 200), Duration.ofSeconds(5), BOUNDS);
+        assertThat(clampedDown).isEqualTo(BOUNDS.longest());
+        var clampedUp =
                 CheckpointDelayPolicy.nextDelay(
-                        BUDGET, sample(10, 0, 20), Duration.ofMillis(5), BOUNDS);
-        assertThat(withSmallBudget).isEqualTo(BOUNDS.shortest());
+                        PREFERRED_DELAY, sample(10, 0, 20), Duration.ofMillis(5), BOUNDS);
+        assertThat(clampedUp).isEqualTo(BOUNDS.shortest());
     }
 
     @Test
@@ -113,7 +113,7 @@ class CheckpointDelayPolicyTest {
             assertThatIllegalArgumentException().isThrownBy(() -> new Bounds(shortest, oneSecond));
         }
         var fixedBounds = new Bounds(oneSecond, oneSecond);
-        assertThat(CheckpointDelayPolicy.nextDelay(BUDGET, sample(10, 0, 50), BUDGET, fixedBounds))
+        assertThat(CheckpointDelayPolicy.nextDelay(PREFERRED_DELAY, sample(10, 0, 50), PREFERRED_DELAY, fixedBounds))
                 .isEqualTo(oneSecond);
     }
 }

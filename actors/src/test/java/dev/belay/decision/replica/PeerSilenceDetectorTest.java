@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 class PeerSilenceDetectorTest {
     private static final Duration TIMEOUT = Duration.ofMillis(600);
 
-    private static Duration at(int millis) {
+    private static Duration atMillis(int millis) {
         return Duration.ofMillis(millis);
     }
 
@@ -17,7 +17,7 @@ class PeerSilenceDetectorTest {
             PeerSilenceDetector detector, int fromMillis, int toMillis) {
         var result = new PeerSilenceDetector.CheckResult(detector, false);
         for (int now = fromMillis; now <= toMillis; now += 100) {
-            result = result.next().check(at(now), TIMEOUT);
+            result = result.updatedDetector().check(atMillis(now), TIMEOUT);
             if (result.becameSilent()) {
                 return result;
             }
@@ -27,27 +27,27 @@ class PeerSilenceDetectorTest {
 
     @Test
     void peerWithHeartbeatsIsNotSilent() {
-        var detector = PeerSilenceDetector.startingAt(at(0));
+        var detector = PeerSilenceDetector.startingAt(atMillis(0));
         for (int now = 100; now < 5000; now += 100) {
-            detector = detector.onHeartbeat(at(now));
-            var result = detector.check(at(now + 50), TIMEOUT);
+            detector = detector.onHeartbeat(atMillis(now));
+            var result = detector.check(atMillis(now + 50), TIMEOUT);
             assertThat(result.becameSilent()).isFalse();
-            detector = result.next();
+            detector = result.updatedDetector();
         }
     }
 
     @Test
     void reportsSilenceOnce() {
-        var result = checkRepeatedly(PeerSilenceDetector.startingAt(at(0)), 100, 2000);
+        var result = checkRepeatedly(PeerSilenceDetector.startingAt(atMillis(0)), 100, 2000);
         assertThat(result.becameSilent()).isTrue();
-        assertThat(result.next().lastCheckAt()).isEqualTo(at(700));
-        assertThat(checkRepeatedly(result.next(), 800, 3000).becameSilent()).isFalse();
+        assertThat(result.updatedDetector().lastCheckAt()).isEqualTo(atMillis(700));
+        assertThat(checkRepeatedly(result.updatedDetector(), 800, 3000).becameSilent()).isFalse();
     }
 
     @Test
     void reportsSilenceAgainAfterPeerRecovered() {
-        var afterReport = checkRepeatedly(PeerSilenceDetector.startingAt(at(0)), 100, 2000).next();
-        assertThat(checkRepeatedly(afterReport.onHeartbeat(at(800)), 800, 3000).becameSilent())
+        var afterReport = checkRepeatedly(PeerSilenceDetector.startingAt(atMillis(0)), 100, 2000).updatedDetector();
+        assertThat(checkRepeatedly(afterReport.onHeartbeat(atMillis(800)), 800, 3000).becameSilent())
                 .isTrue();
     }
 
@@ -57,9 +57,9 @@ class PeerSilenceDetectorTest {
      */
     @Test
     void restartsTimeoutAfterLocalPause() {
-        var result = PeerSilenceDetector.startingAt(at(0)).check(at(1000), TIMEOUT);
+        var result = PeerSilenceDetector.startingAt(atMillis(0)).check(atMillis(1000), TIMEOUT);
         assertThat(result.becameSilent()).isFalse();
-        assertThat(checkRepeatedly(result.next(), 1100, 1500).becameSilent()).isFalse();
-        assertThat(checkRepeatedly(result.next(), 1100, 2500).becameSilent()).isTrue();
+        assertThat(checkRepeatedly(result.updatedDetector(), 1100, 1500).becameSilent()).isFalse();
+        assertThat(checkRepeatedly(result.updatedDetector(), 1100, 2500).becameSilent()).isTrue();
     }
 }

@@ -2,11 +2,11 @@ package dev.belay.decision.replica;
 
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
@@ -38,7 +38,7 @@ import dev.belay.decision.replica.ReplicaState.Stopping;
 import dev.belay.decision.replica.ReplicaState.Syncing;
 import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Nested;
@@ -46,16 +46,16 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests how a replica (one VM's instance on a server) handles each command in each phase. Every
- * instance has a {@code RunRight} with an increasing epoch; the replica under test has epoch 7. A
+ * instance has a {@code ReplicaId} with an increasing epoch; the replica under test has epoch 7. A
  * server never starts an epoch at or below its persisted epoch floor.
  */
 class ReplicaCommandHandlingTest {
-    private static final RunRight OLDER_RUN_RIGHT = runRightAt(E6);
-    private static final RunRight NEWER_RUN_RIGHT = runRightAt(E8);
-    private static final RunRight REMOTE_PRIMARY = new RunRight(WEB, E6, GAMMA, I1);
-    private static final RunRight OLDER_PEER = new RunRight(WEB, E6, BETA_REPLICA.server(), I1);
-    private static final RunRight NEWER_PEER =
-            new RunRight(WEB, E8.next(), BETA_REPLICA.server(), I1);
+    private static final ReplicaId OLDER_REPLICA = replicaIdWithEpoch(EPOCH_6);
+    private static final ReplicaId NEWER_REPLICA = replicaIdWithEpoch(EPOCH_8);
+    private static final ReplicaId REMOTE_PRIMARY = new ReplicaId(WEB, EPOCH_6, GAMMA, INCARNATION_1);
+    private static final ReplicaId OLDER_PEER = new ReplicaId(WEB, EPOCH_6, BETA_REPLICA.server(), INCARNATION_1);
+    private static final ReplicaId NEWER_PEER =
+            new ReplicaId(WEB, EPOCH_8.next(), BETA_REPLICA.server(), INCARNATION_1);
     private static final VmInput.ReplicaStartFailed START_FAILED_REPORT =
             new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no image", false, true);
     private static final VmInput DIED_REPORT =
@@ -65,16 +65,16 @@ class ReplicaCommandHandlingTest {
     private static final Phase TERMINATED = new Terminated(ALPHA_REPLICA, DIED_REPORT);
     private static final Terminate KILL = new Terminate(ALPHA_REPLICA, true);
 
-    private static RunRight runRightAt(Epoch epoch) {
-        return new RunRight(WEB, epoch, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
+    private static ReplicaId replicaIdWithEpoch(Epoch epoch) {
+        return new ReplicaId(WEB, epoch, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
     }
 
     private static ReplicaState state(Phase phase) {
-        return new ReplicaState(WEB, E7, phase);
+        return new ReplicaState(WEB, EPOCH_7, phase);
     }
 
-    private static Phase stopping(boolean force, boolean inProgress) {
-        return new Stopping(ALPHA_REPLICA, force, inProgress);
+    private static Phase stopping(boolean kill, boolean inProgress) {
+        return new Stopping(ALPHA_REPLICA, kill, inProgress);
     }
 
     private static Phase cleaningUp(boolean inProgress) {
@@ -89,9 +89,9 @@ class ReplicaCommandHandlingTest {
         return new ReplicaContext(true, state.phase() instanceof Running, Optional.empty());
     }
 
-    private static ReplicaInput start(RunRight runRight) {
+    private static ReplicaInput startCommand(ReplicaId replicaId) {
         return new ReplicaInput.CommandReceived(
-                new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
+                new VmAction.StartReplica(replicaId, SPEC, DiskHistory.HAS_RUN));
     }
 
     private static Transition<ReplicaState, ReplicaCommand> decide(
@@ -115,8 +115,8 @@ class ReplicaCommandHandlingTest {
                 .containsExactly(commands);
     }
 
-    private static NotifyEntity terminationReport(RunRight runRight, Cause cause, String detail) {
-        return new NotifyEntity(new VmInput.ReplicaGone(runRight, cause, detail));
+    private static NotifyEntity terminationReport(ReplicaId replicaId, Cause cause, String detail) {
+        return new NotifyEntity(new VmInput.ReplicaGone(replicaId, cause, detail));
     }
 
     @Nested
@@ -124,8 +124,8 @@ class ReplicaCommandHandlingTest {
         @Test
         void confirmsRunningReplicaAndIgnoresOlderEpoch() {
             var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
-            assertCommands(RUNNING, start(ALPHA_REPLICA), new NotifyEntity(started));
-            assertIgnored(RUNNING, start(OLDER_RUN_RIGHT));
+            assertCommands(RUNNING, startCommand(ALPHA_REPLICA), new NotifyEntity(started));
+            assertIgnored(RUNNING, startCommand(OLDER_REPLICA));
         }
 
         @Test
@@ -133,35 +133,35 @@ class ReplicaCommandHandlingTest {
             var detail = "this epoch was already started and stopped on this server";
             assertCommands(
                     TERMINATED,
-                    start(OLDER_RUN_RIGHT),
-                    terminationReport(OLDER_RUN_RIGHT, Cause.STOPPED, detail));
+                    startCommand(OLDER_REPLICA),
+                    terminationReport(OLDER_REPLICA, Cause.STOPPED, detail));
             assertCommands(
                     new Absent(),
-                    start(ALPHA_REPLICA),
+                    startCommand(ALPHA_REPLICA),
                     terminationReport(ALPHA_REPLICA, Cause.STOPPED, detail));
         }
 
         @Test
-        void waitsForOperationInProgressOnOlderEpoch() {
-            assertIgnored(stopping(true, true), start(NEWER_RUN_RIGHT));
-            assertIgnored(cleaningUp(true), start(NEWER_RUN_RIGHT));
-            assertIgnored(STARTING, start(NEWER_RUN_RIGHT));
+        void startsNewerEpochOnlyWhenNoOperationIsInProgress() {
+            assertIgnored(stopping(true, true), startCommand(NEWER_REPLICA));
+            assertIgnored(cleaningUp(true), startCommand(NEWER_REPLICA));
+            assertIgnored(STARTING, startCommand(NEWER_REPLICA));
             for (var idlePhase :
                     List.of(stopping(true, false), cleaningUp(false), RUNNING, TERMINATED)) {
                 assertCommands(
                         idlePhase,
-                        start(NEWER_RUN_RIGHT),
-                        new PersistEpochFloor(E8),
-                        new Launch(NEWER_RUN_RIGHT, SPEC, DiskHistory.HAS_RUN));
+                        startCommand(NEWER_REPLICA),
+                        new PersistEpochFloor(EPOCH_8),
+                        new Launch(NEWER_REPLICA, SPEC, DiskHistory.HAS_RUN));
             }
         }
 
         @Test
-        void retriesFailedStopFirst() {
-            assertCommands(stopping(false, false), start(ALPHA_REPLICA), KILL);
-            assertCommands(stopping(false, false), start(OLDER_RUN_RIGHT), KILL);
-            assertIgnored(stopping(false, true), start(ALPHA_REPLICA));
-            assertIgnored(cleaningUp(false), start(OLDER_RUN_RIGHT));
+        void retriesFailedStopInsteadOfStarting() {
+            assertCommands(stopping(false, false), startCommand(ALPHA_REPLICA), KILL);
+            assertCommands(stopping(false, false), startCommand(OLDER_REPLICA), KILL);
+            assertIgnored(stopping(false, true), startCommand(ALPHA_REPLICA));
+            assertIgnored(cleaningUp(false), startCommand(OLDER_REPLICA));
         }
     }
 
@@ -190,7 +190,7 @@ class ReplicaCommandHandlingTest {
                             decide(
                                     cleaningUp(false),
                                     new ReplicaInput.CommandReceived(
-                                            new VmAction.StopReplica(OLDER_RUN_RIGHT, true))))
+                                            new VmAction.StopReplica(OLDER_REPLICA, true))))
                     .isEqualTo(Transition.of(state(cleaningUp(true)), KILL));
         }
 
@@ -198,17 +198,17 @@ class ReplicaCommandHandlingTest {
         void raisesEpochFloorWhileOlderEpochIsBeingCleanedUp() {
             var stopNewer =
                     new ReplicaInput.CommandReceived(
-                            new VmAction.StopReplica(NEWER_RUN_RIGHT, true));
+                            new VmAction.StopReplica(NEWER_REPLICA, true));
             assertThat(decide(cleaningUp(true), stopNewer))
                     .isEqualTo(
                             Transition.of(
-                                    new ReplicaState(WEB, E8, cleaningUp(true)),
-                                    new PersistEpochFloor(E8)));
+                                    new ReplicaState(WEB, EPOCH_8, cleaningUp(true)),
+                                    new PersistEpochFloor(EPOCH_8)));
             assertCommands(
                     cleaningUp(false),
                     stopNewer,
-                    new PersistEpochFloor(E8),
-                    new Terminate(NEWER_RUN_RIGHT, true));
+                    new PersistEpochFloor(EPOCH_8),
+                    new Terminate(NEWER_REPLICA, true));
         }
     }
 
@@ -224,20 +224,20 @@ class ReplicaCommandHandlingTest {
                             stopping(true, true),
                             cleaningUp(true),
                             TERMINATED)) {
-                assertThat(decide(phase, new ReplicaInput.StopCompleted(OLDER_RUN_RIGHT)))
+                assertThat(decide(phase, new ReplicaInput.StopCompleted(OLDER_REPLICA)))
                         .isEqualTo(
                                 Transition.of(
                                         state(phase),
                                         terminationReport(
-                                                OLDER_RUN_RIGHT,
+                                                OLDER_REPLICA,
                                                 Cause.STOPPED,
                                                 "stopped on request")));
             }
         }
 
         @Test
-        void doesNotReportExitOfEpochThatCouldStillStart() {
-            var stopCompleted = new ReplicaInput.StopCompleted(NEWER_RUN_RIGHT);
+        void doesNotReportExitOfReplicaAboveEpochFloor() {
+            var stopCompleted = new ReplicaInput.StopCompleted(NEWER_REPLICA);
             for (var phase : List.of(new Absent(), STARTING, RUNNING, TERMINATED)) {
                 assertIgnored(phase, stopCompleted);
             }
@@ -249,16 +249,16 @@ class ReplicaCommandHandlingTest {
             assertThat(decide(RUNNING, died))
                     .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
             assertIgnored(
-                    RUNNING, new ReplicaInput.Exited(OLDER_RUN_RIGHT, Cause.DIED, "signal 9"));
+                    RUNNING, new ReplicaInput.Exited(OLDER_REPLICA, Cause.DIED, "signal 9"));
             var earlyExit = new ReplicaInput.StartedAndExited(ALPHA_REPLICA, "signal 9");
             assertThat(decide(STARTING, earlyExit))
                     .isEqualTo(Transition.of(state(TERMINATED), new NotifyEntity(DIED_REPORT)));
-            assertIgnored(STARTING, new ReplicaInput.StartedAndExited(OLDER_RUN_RIGHT, "signal 9"));
+            assertIgnored(STARTING, new ReplicaInput.StartedAndExited(OLDER_REPLICA, "signal 9"));
         }
     }
 
     @Nested
-    class OnConfirmationRequest {
+    class OnCheckRunning {
         private static final String NOT_FOUND_MESSAGE = "process not found on the server";
 
         @Test
@@ -271,8 +271,8 @@ class ReplicaCommandHandlingTest {
             assertCommands(
                     TERMINATED,
                     new ReplicaInput.CommandReceived(
-                            new VmAction.CheckRunning(OLDER_RUN_RIGHT, SPEC.level())),
-                    terminationReport(OLDER_RUN_RIGHT, Cause.DIED, NOT_FOUND_MESSAGE));
+                            new VmAction.CheckRunning(OLDER_REPLICA, SPEC.level())),
+                    terminationReport(OLDER_REPLICA, Cause.DIED, NOT_FOUND_MESSAGE));
         }
 
         @Test
@@ -281,9 +281,9 @@ class ReplicaCommandHandlingTest {
                 assertCommands(
                         phase,
                         new ReplicaInput.CommandReceived(
-                                new VmAction.CheckRunning(NEWER_RUN_RIGHT, SPEC.level())),
-                        new PersistEpochFloor(E8),
-                        terminationReport(NEWER_RUN_RIGHT, Cause.DIED, NOT_FOUND_MESSAGE));
+                                new VmAction.CheckRunning(NEWER_REPLICA, SPEC.level())),
+                        new PersistEpochFloor(EPOCH_8),
+                        terminationReport(NEWER_REPLICA, Cause.DIED, NOT_FOUND_MESSAGE));
             }
         }
 
@@ -292,7 +292,7 @@ class ReplicaCommandHandlingTest {
             assertIgnored(
                     STARTING,
                     new ReplicaInput.CommandReceived(
-                            new VmAction.CheckRunning(OLDER_RUN_RIGHT, SPEC.level())));
+                            new VmAction.CheckRunning(OLDER_REPLICA, SPEC.level())));
             assertIgnored(
                     STARTING,
                     new ReplicaInput.CommandReceived(
@@ -324,36 +324,36 @@ class ReplicaCommandHandlingTest {
 
     @Nested
     class OnDiscovery {
-        private static ReplicaInput discovered(RunRight runRight, boolean running) {
-            return new ReplicaInput.Discovered(runRight, running, "pid 1");
+        private static ReplicaInput discovered(ReplicaId replicaId, boolean running) {
+            return new ReplicaInput.Discovered(replicaId, running, "pid 1");
         }
 
         @Test
         void reattachesToNewerEpoch() {
-            assertThat(decide(TERMINATED, discovered(NEWER_RUN_RIGHT, true)))
+            assertThat(decide(TERMINATED, discovered(NEWER_REPLICA, true)))
                     .isEqualTo(
                             Transition.of(
-                                    state(new Running(NEWER_RUN_RIGHT, "pid 1", Optional.empty())),
-                                    new NotifyEntity(new VmInput.ReplicaSeen(NEWER_RUN_RIGHT))));
+                                    state(new Running(NEWER_REPLICA, "pid 1", Optional.empty())),
+                                    new NotifyEntity(new VmInput.ReplicaSeen(NEWER_REPLICA))));
         }
 
         @Test
         void killsReplicaAlreadyReportedAsTerminated() {
-            for (var runRight : List.of(ALPHA_REPLICA, OLDER_RUN_RIGHT)) {
-                assertThat(decide(TERMINATED, discovered(runRight, true)))
+            for (var replicaId : List.of(ALPHA_REPLICA, OLDER_REPLICA)) {
+                assertThat(decide(TERMINATED, discovered(replicaId, true)))
                         .isEqualTo(
                                 Transition.of(
-                                        state(new Stopping(runRight, true, true)),
-                                        new Terminate(runRight, true)));
-                assertIgnored(TERMINATED, discovered(runRight, false));
+                                        state(new Stopping(replicaId, true, true)),
+                                        new Terminate(replicaId, true)));
+                assertIgnored(TERMINATED, discovered(replicaId, false));
             }
         }
 
         @Test
         void killsOlderEpochAndKeepsCurrentReplica() {
-            assertThat(decide(RUNNING, discovered(OLDER_RUN_RIGHT, true)))
-                    .isEqualTo(Transition.of(state(RUNNING), new Terminate(OLDER_RUN_RIGHT, true)));
-            assertIgnored(RUNNING, discovered(OLDER_RUN_RIGHT, false));
+            assertThat(decide(RUNNING, discovered(OLDER_REPLICA, true)))
+                    .isEqualTo(Transition.of(state(RUNNING), new Terminate(OLDER_REPLICA, true)));
+            assertIgnored(RUNNING, discovered(OLDER_REPLICA, false));
             assertIgnored(RUNNING, discovered(ALPHA_REPLICA, true));
         }
     }
@@ -364,7 +364,7 @@ class ReplicaCommandHandlingTest {
 
     @Nested
     class WhenPaired {
-        private static ReplicaInput startSync(RunRight secondary) {
+        private static ReplicaInput startSync(ReplicaId secondary) {
             return new ReplicaInput.CommandReceived(
                     new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
         }
@@ -468,7 +468,7 @@ class ReplicaCommandHandlingTest {
     @Test
     void countsAsRunningOnlyForCurrentEpoch() {
         assertThat(state(RUNNING).isRunning(ALPHA_REPLICA)).isTrue();
-        assertThat(state(RUNNING).isRunning(OLDER_RUN_RIGHT)).isFalse();
+        assertThat(state(RUNNING).isRunning(OLDER_REPLICA)).isFalse();
         assertThat(state(STARTING).isRunning(ALPHA_REPLICA)).isFalse();
     }
 }

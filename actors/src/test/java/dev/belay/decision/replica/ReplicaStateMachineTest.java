@@ -2,11 +2,11 @@ package dev.belay.decision.replica;
 
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
+import static dev.belay.decision.Samples.INCARNATION_1;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
@@ -35,7 +35,7 @@ import dev.belay.decision.replica.ReplicaState.Terminated;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -47,19 +47,19 @@ import org.junit.jupiter.params.provider.MethodSource;
 /**
  * Tests how a server manages a replica, which is its instance of one VM.
  *
- * <p>Each instance has a {@code RunRight} with an increasing epoch (E6, E7 and so on). The server
+ * <p>Each instance has a {@code ReplicaId} with an increasing epoch (E6, E7 and so on). The server
  * never starts an epoch at or below its epoch floor. A primary replica can sync with a secondary on
  * another server to form a pair, and "goes solo" when it continues without that peer.
  */
 class ReplicaStateMachineTest {
-    private static final RunRight OLDER_RUN_RIGHT =
-            new RunRight(WEB, E6, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
-    private static final RunRight NEWER_RUN_RIGHT =
-            new RunRight(WEB, E8, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
+    private static final ReplicaId OLDER_REPLICA =
+            new ReplicaId(WEB, EPOCH_6, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
+    private static final ReplicaId NEWER_REPLICA =
+            new ReplicaId(WEB, EPOCH_8, ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation());
 
-    private static final RunRight REMOTE_PRIMARY = new RunRight(WEB, E6, GAMMA, I1);
+    private static final ReplicaId REMOTE_PRIMARY = new ReplicaId(WEB, EPOCH_6, GAMMA, INCARNATION_1);
 
-    private static final Epoch E9 = E8.next();
+    private static final Epoch EPOCH_9 = EPOCH_8.next();
     private static final VmInput.ReplicaStartFailed START_FAILED_REPORT =
             new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no image", false, true);
     private static final VmInput.ReplicaGone DIED_REPORT =
@@ -77,9 +77,9 @@ class ReplicaStateMachineTest {
         return new ReplicaContext(true, state.phase() instanceof Running, Optional.empty());
     }
 
-    private static ReplicaInput start(RunRight runRight) {
+    private static ReplicaInput startCommand(ReplicaId replicaId) {
         return new ReplicaInput.CommandReceived(
-                new VmAction.StartReplica(runRight, SPEC, DiskHistory.HAS_RUN));
+                new VmAction.StartReplica(replicaId, SPEC, DiskHistory.HAS_RUN));
     }
 
     /** Applies the inputs in order and returns the last transition. */
@@ -96,18 +96,18 @@ class ReplicaStateMachineTest {
 
     @Test
     void persistsEpochFloorBeforeLaunch() {
-        assertThat(applyInputs(stateOf(E6, new Absent()), start(ALPHA_REPLICA)))
+        assertThat(applyInputs(stateOf(EPOCH_6, new Absent()), startCommand(ALPHA_REPLICA)))
                 .isEqualTo(
                         Transition.of(
-                                stateOf(E7, new Starting(ALPHA_REPLICA, Optional.empty())),
-                                new PersistEpochFloor(E7),
+                                stateOf(EPOCH_7, new Starting(ALPHA_REPLICA, Optional.empty())),
+                                new PersistEpochFloor(EPOCH_7),
                                 new Launch(ALPHA_REPLICA, SPEC, DiskHistory.HAS_RUN)));
     }
 
     @Test
     void doesNotStartSameEpochAgainAfterNodeRestart() {
         // The node process has restarted and found no replica to reattach to.
-        var transition = applyInputs(ReplicaState.of(WEB, E7), start(ALPHA_REPLICA));
+        var transition = applyInputs(ReplicaState.of(WEB, EPOCH_7), startCommand(ALPHA_REPLICA));
         assertThat(transition.state().phase()).isEqualTo(new Absent());
         assertThat(transition.commands())
                 .singleElement()
@@ -120,7 +120,7 @@ class ReplicaStateMachineTest {
 
     @Test
     void reportsFailedStartOnlyAfterCleanup() {
-        var starting = applyInputs(stateOf(E6, new Absent()), start(ALPHA_REPLICA)).state();
+        var starting = applyInputs(stateOf(EPOCH_6, new Absent()), startCommand(ALPHA_REPLICA)).state();
         var failed =
                 applyInputs(
                         starting,
@@ -131,11 +131,11 @@ class ReplicaStateMachineTest {
                         failed.state(),
                         new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
         assertThat(stuck.commands()).isEmpty();
-        var retried = applyInputs(stuck.state(), start(ALPHA_REPLICA));
+        var retried = applyInputs(stuck.state(), startCommand(ALPHA_REPLICA));
         assertThat(retried.commands()).containsExactly(new Terminate(ALPHA_REPLICA, true));
         var done = applyInputs(retried.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
         assertThat(done.commands()).containsExactly(new NotifyEntity(START_FAILED_REPORT));
-        assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands())
+        assertThat(applyInputs(done.state(), startCommand(ALPHA_REPLICA)).commands())
                 .containsExactly(new NotifyEntity(START_FAILED_REPORT));
     }
 
@@ -143,11 +143,11 @@ class ReplicaStateMachineTest {
     void doesNotStartWithoutLease() {
         var transition =
                 ReplicaStateMachine.decide(
-                        stateOf(E6, new Absent()),
+                        stateOf(EPOCH_6, new Absent()),
                         new ReplicaContext(false, false, Optional.empty()),
-                        start(ALPHA_REPLICA));
-        assertThat(transition.commands()).hasSize(2).first().isEqualTo(new PersistEpochFloor(E7));
-        assertThat(applyInputs(transition.state(), start(ALPHA_REPLICA)).commands())
+                        startCommand(ALPHA_REPLICA));
+        assertThat(transition.commands()).hasSize(2).first().isEqualTo(new PersistEpochFloor(EPOCH_7));
+        assertThat(applyInputs(transition.state(), startCommand(ALPHA_REPLICA)).commands())
                 .singleElement()
                 .isInstanceOfSatisfying(
                         NotifyEntity.class,
@@ -160,8 +160,8 @@ class ReplicaStateMachineTest {
     void defersStopUntilStartCompletes() {
         var starting =
                 applyInputs(
-                        stateOf(E6, new Absent()),
-                        start(ALPHA_REPLICA),
+                        stateOf(EPOCH_6, new Absent()),
+                        startCommand(ALPHA_REPLICA),
                         new ReplicaInput.CommandReceived(
                                 new VmAction.StopReplica(ALPHA_REPLICA, true)));
         assertThat(starting.commands())
@@ -179,13 +179,13 @@ class ReplicaStateMachineTest {
     void stopThatArrivesBeforeStartPreventsLaunch() {
         var stopping =
                 applyInputs(
-                        stateOf(E6, new Absent()),
+                        stateOf(EPOCH_6, new Absent()),
                         new ReplicaInput.CommandReceived(
                                 new VmAction.StopReplica(ALPHA_REPLICA, true)));
         assertThat(stopping.commands())
-                .containsExactly(new PersistEpochFloor(E7), new Terminate(ALPHA_REPLICA, true));
+                .containsExactly(new PersistEpochFloor(EPOCH_7), new Terminate(ALPHA_REPLICA, true));
         var done = applyInputs(stopping.state(), new ReplicaInput.StopCompleted(ALPHA_REPLICA));
-        assertThat(applyInputs(done.state(), start(ALPHA_REPLICA)).commands())
+        assertThat(applyInputs(done.state(), startCommand(ALPHA_REPLICA)).commands())
                 .isEqualTo(done.commands())
                 .noneMatch(Launch.class::isInstance);
     }
@@ -194,7 +194,7 @@ class ReplicaStateMachineTest {
     void doesNotReportTerminationWhenStopFails() {
         var stuck =
                 applyInputs(
-                        stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
+                        stateOf(EPOCH_7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
                         new ReplicaInput.CommandReceived(
                                 new VmAction.StopReplica(ALPHA_REPLICA, false)),
                         new ReplicaInput.StopFailed(ALPHA_REPLICA, "process is stuck"));
@@ -210,14 +210,14 @@ class ReplicaStateMachineTest {
     }
 
     @Test
-    void terminatesOlderOfTwoDiscoveredReplicas() {
+    void keepsOnlyNewerOfTwoDiscoveredReplicas() {
         var transition =
                 applyInputs(
-                        ReplicaState.of(WEB, E8),
+                        ReplicaState.of(WEB, EPOCH_8),
                         new ReplicaInput.Discovered(ALPHA_REPLICA, true, "pid 1"),
-                        new ReplicaInput.Discovered(NEWER_RUN_RIGHT, true, "pid 2"));
+                        new ReplicaInput.Discovered(NEWER_REPLICA, true, "pid 2"));
         assertThat(transition.state().phase())
-                .isEqualTo(new Running(NEWER_RUN_RIGHT, "pid 2", Optional.empty()));
+                .isEqualTo(new Running(NEWER_REPLICA, "pid 2", Optional.empty()));
         assertThat(transition.commands()).contains(new Terminate(ALPHA_REPLICA, true));
     }
 
@@ -226,7 +226,7 @@ class ReplicaStateMachineTest {
         var panicked = new VmInput.GuestPanicked(ALPHA_REPLICA);
         var transition =
                 applyInputs(
-                        stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
+                        stateOf(EPOCH_7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())),
                         new ReplicaInput.ProblemDetected(ALPHA_REPLICA, panicked),
                         new ReplicaInput.CommandReceived(
                                 new VmAction.CheckRunning(ALPHA_REPLICA, SPEC.level())));
@@ -235,11 +235,11 @@ class ReplicaStateMachineTest {
 
     // ---- Pairs
 
-    private static ReplicaState unpaired() {
-        return stateOf(E7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty()));
+    private static ReplicaState unpairedState() {
+        return stateOf(EPOCH_7, new Running(ALPHA_REPLICA, "pid 1", Optional.empty()));
     }
 
-    private static ReplicaInput startSync(RunRight secondary) {
+    private static ReplicaInput syncCommand(ReplicaId secondary) {
         return new ReplicaInput.CommandReceived(
                 new VmAction.StartSync(ALPHA_REPLICA, secondary, PAIR_ADDRESS));
     }
@@ -249,17 +249,17 @@ class ReplicaStateMachineTest {
         var prepare =
                 new ReplicaInput.CommandReceived(
                         new VmAction.PrepareSecondary(
-                                NEWER_RUN_RIGHT,
+                                NEWER_REPLICA,
                                 REMOTE_PRIMARY,
                                 PairPurpose.LOCKSTEP,
                                 SPEC,
                                 DiskHistory.HAS_RUN));
-        var transition = applyInputs(stateOf(E7, new Absent()), prepare);
+        var transition = applyInputs(stateOf(EPOCH_7, new Absent()), prepare);
         assertThat(transition.commands())
                 .containsExactly(
-                        new PersistEpochFloor(E8),
+                        new PersistEpochFloor(EPOCH_8),
                         new ReplicaCommand.Prepare(
-                                NEWER_RUN_RIGHT,
+                                NEWER_REPLICA,
                                 REMOTE_PRIMARY,
                                 PairPurpose.LOCKSTEP,
                                 SPEC,
@@ -268,13 +268,13 @@ class ReplicaStateMachineTest {
                 applyInputs(
                         transition.state(),
                         new ReplicaInput.SecondaryPrepared(
-                                NEWER_RUN_RIGHT, REMOTE_PRIMARY, PAIR_ADDRESS));
+                                NEWER_REPLICA, REMOTE_PRIMARY, PAIR_ADDRESS));
         assertThat(ready.commands())
                 .containsExactly(
                         new NotifyEntity(
-                                new VmInput.SecondaryReady(NEWER_RUN_RIGHT, PAIR_ADDRESS)));
+                                new VmInput.SecondaryReady(NEWER_REPLICA, PAIR_ADDRESS)));
         assertThat(applyInputs(ready.state(), prepare).commands()).isEqualTo(ready.commands());
-        assertThat(applyInputs(ReplicaState.of(WEB, E8), prepare).commands())
+        assertThat(applyInputs(ReplicaState.of(WEB, EPOCH_8), prepare).commands())
                 .singleElement()
                 .isInstanceOf(NotifyEntity.class);
     }
@@ -283,7 +283,7 @@ class ReplicaStateMachineTest {
     @Test
     void asksHypervisorWhetherSecondaryIsInLockstep() {
         for (var address : List.of(Optional.of(PAIR_ADDRESS), Optional.<PairAddress>empty())) {
-            var secondary = stateOf(E7, runningAsSecondary(address));
+            var secondary = stateOf(EPOCH_7, runningAsSecondary(address));
             var queried =
                     applyInputs(
                             secondary,
@@ -309,8 +309,8 @@ class ReplicaStateMachineTest {
     @Test
     void doesNotConfirmLockstepWithUnrelatedPrimary() {
         var otherPrimary =
-                new RunRight(WEB, E9, REMOTE_PRIMARY.server(), REMOTE_PRIMARY.incarnation());
-        for (var state : List.of(unpaired(), stateOf(E7, runningAsSecondary(Optional.empty())))) {
+                new ReplicaId(WEB, EPOCH_9, REMOTE_PRIMARY.server(), REMOTE_PRIMARY.incarnation());
+        for (var state : List.of(unpairedState(), stateOf(EPOCH_7, runningAsSecondary(Optional.empty())))) {
             for (var input :
                     List.of(
                             new ReplicaInput.CommandReceived(
@@ -331,17 +331,17 @@ class ReplicaStateMachineTest {
 
     @Test
     void persistsEpochFloorBeforeSync() {
-        assertThat(applyInputs(unpaired(), startSync(BETA_REPLICA)))
+        assertThat(applyInputs(unpairedState(), syncCommand(BETA_REPLICA)))
                 .isEqualTo(
                         Transition.of(
                                 stateOf(
-                                        E8,
+                                        EPOCH_8,
                                         new Running(
                                                 ALPHA_REPLICA,
                                                 "pid 1",
                                                 Optional.empty(),
                                                 new Syncing(BETA_REPLICA, true))),
-                                new PersistEpochFloor(E8),
+                                new PersistEpochFloor(EPOCH_8),
                                 new ReplicaCommand.Sync(
                                         ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS)));
     }
@@ -350,14 +350,14 @@ class ReplicaStateMachineTest {
     void doesNotRestartFailedSync() {
         var finished =
                 applyInputs(
-                        unpaired(),
-                        startSync(BETA_REPLICA),
+                        unpairedState(),
+                        syncCommand(BETA_REPLICA),
                         new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route", true));
         assertThat(finished.commands())
                 .containsExactly(
                         new NotifyEntity(
                                 new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no route")));
-        assertThat(applyInputs(finished.state(), startSync(BETA_REPLICA)).commands())
+        assertThat(applyInputs(finished.state(), syncCommand(BETA_REPLICA)).commands())
                 .singleElement()
                 .isInstanceOfSatisfying(
                         NotifyEntity.class,
@@ -374,7 +374,7 @@ class ReplicaStateMachineTest {
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
         var syncFailed =
                 new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs", false);
-        var stuck = applyInputs(unpaired(), startSync(BETA_REPLICA), syncFailed);
+        var stuck = applyInputs(unpairedState(), syncCommand(BETA_REPLICA), syncFailed);
         var peerLostReport =
                 new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
         assertThat(stuck.commands()).containsExactly(peerLostReport);
@@ -414,21 +414,21 @@ class ReplicaStateMachineTest {
     void doesNotSyncWithAbandonedSecondary() {
         var transition =
                 applyInputs(
-                        unpaired(),
+                        unpairedState(),
                         new ReplicaInput.CommandReceived(
                                 new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)),
-                        startSync(BETA_REPLICA));
+                        syncCommand(BETA_REPLICA));
         assertThat(transition.commands()).noneMatch(ReplicaCommand.Sync.class::isInstance);
-        assertThat(transition.state().epochFloor()).isEqualTo(E8);
+        assertThat(transition.state().epochFloor()).isEqualTo(EPOCH_8);
     }
 
     @Test
     void staleGoSoloCommandDoesNotDissolveNewPair() {
-        var newSecondary = new RunRight(WEB, E9, BETA_REPLICA.server(), BETA_REPLICA.incarnation());
+        var newSecondary = new ReplicaId(WEB, EPOCH_9, BETA_REPLICA.server(), BETA_REPLICA.incarnation());
         var transition =
                 applyInputs(
-                        unpaired(),
-                        startSync(newSecondary),
+                        unpairedState(),
+                        syncCommand(newSecondary),
                         new ReplicaInput.SyncCompleted(ALPHA_REPLICA, newSecondary, List.of()),
                         new ReplicaInput.CommandReceived(
                                 new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA)));
@@ -444,8 +444,8 @@ class ReplicaStateMachineTest {
     void killsReplicaThatRepeatedlyFailsToGoSolo() {
         var transition =
                 applyInputs(
-                        unpaired(),
-                        startSync(BETA_REPLICA),
+                        unpairedState(),
+                        syncCommand(BETA_REPLICA),
                         new ReplicaInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of()));
         for (int attempt = 0; attempt < ReplicaPairing.MAX_ROLE_CHANGE_ATTEMPTS; attempt++) {
             transition =
@@ -476,8 +476,8 @@ class ReplicaStateMachineTest {
         var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent");
         var transition =
                 applyInputs(
-                        unpaired(),
-                        startSync(BETA_REPLICA),
+                        unpairedState(),
+                        syncCommand(BETA_REPLICA),
                         new ReplicaInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of()),
                         new ReplicaInput.ProblemDetected(ALPHA_REPLICA, diskFailed),
                         new ReplicaInput.ProblemDetected(ALPHA_REPLICA, peerLost));
@@ -498,10 +498,10 @@ class ReplicaStateMachineTest {
     void resumesSyncAfterNodeRestart() {
         var transition =
                 applyInputs(
-                        ReplicaState.of(WEB, E8),
+                        ReplicaState.of(WEB, EPOCH_8),
                         new ReplicaInput.Discovered(
                                 ALPHA_REPLICA, true, "pid 1", new Syncing(BETA_REPLICA, false)),
-                        startSync(BETA_REPLICA));
+                        syncCommand(BETA_REPLICA));
         assertThat(transition.commands())
                 .containsExactly(
                         new ReplicaCommand.Sync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
@@ -551,11 +551,11 @@ class ReplicaStateMachineTest {
                         new Terminated(ALPHA_REPLICA, DIED_REPORT),
                         new Terminated(ALPHA_REPLICA, START_FAILED_REPORT));
         var states = new ArrayList<ReplicaState>();
-        for (var epochFloor : List.of(Epoch.NONE, E6, E7, E8)) {
+        for (var epochFloor : List.of(Epoch.NONE, EPOCH_6, EPOCH_7, EPOCH_8)) {
             states.add(stateOf(epochFloor, new Absent()));
         }
-        phases.forEach(phase -> states.add(stateOf(E7, phase)));
-        phases.forEach(phase -> states.add(stateOf(E8, phase)));
+        phases.forEach(phase -> states.add(stateOf(EPOCH_7, phase)));
+        phases.forEach(phase -> states.add(stateOf(EPOCH_8, phase)));
         // A replica that was discovered without a persisted epoch floor.
         states.add(stateOf(Epoch.NONE, new Running(ALPHA_REPLICA, "pid 1", Optional.empty())));
         return states.stream();
@@ -563,63 +563,63 @@ class ReplicaStateMachineTest {
 
     static List<ReplicaInput> inputs() {
         var inputs = new ArrayList<ReplicaInput>();
-        for (var runRight : List.of(OLDER_RUN_RIGHT, ALPHA_REPLICA, NEWER_RUN_RIGHT)) {
+        for (var replicaId : List.of(OLDER_REPLICA, ALPHA_REPLICA, NEWER_REPLICA)) {
             for (boolean flag : List.of(true, false)) {
                 inputs.add(
-                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(runRight, flag)));
-                inputs.add(new ReplicaInput.Discovered(runRight, flag, "found"));
-                inputs.add(new ReplicaInput.StartFailed(runRight, "test failure", flag, !flag));
+                        new ReplicaInput.CommandReceived(new VmAction.StopReplica(replicaId, flag)));
+                inputs.add(new ReplicaInput.Discovered(replicaId, flag, "found"));
+                inputs.add(new ReplicaInput.StartFailed(replicaId, "test failure", flag, !flag));
             }
             for (var peer : List.of(REMOTE_PRIMARY, BETA_REPLICA)) {
                 inputs.add(
                         new ReplicaInput.CommandReceived(
                                 new VmAction.PrepareSecondary(
-                                        runRight,
+                                        replicaId,
                                         peer,
                                         PairPurpose.LOCKSTEP,
                                         SPEC,
                                         DiskHistory.HAS_RUN)));
-                inputs.add(new ReplicaInput.SecondaryPrepared(runRight, peer, PAIR_ADDRESS));
+                inputs.add(new ReplicaInput.SecondaryPrepared(replicaId, peer, PAIR_ADDRESS));
                 inputs.add(
-                        new ReplicaInput.CommandReceived(new VmAction.AwaitSync(runRight, peer)));
-                inputs.add(new ReplicaInput.SecondaryInSync(runRight, peer));
-                inputs.add(
-                        new ReplicaInput.CommandReceived(
-                                new VmAction.StartSync(runRight, peer, PAIR_ADDRESS)));
-                inputs.add(new ReplicaInput.SyncProgressed(runRight, peer, SyncStage.DISKS, 50));
-                inputs.add(new ReplicaInput.SyncCompleted(runRight, peer, List.of()));
-                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "test failure", true));
-                inputs.add(new ReplicaInput.SyncFailed(runRight, peer, "test failure", false));
-                inputs.add(new ReplicaInput.CommandReceived(new VmAction.GoSolo(runRight, peer)));
-                inputs.add(
-                        new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(runRight, peer)));
+                        new ReplicaInput.CommandReceived(new VmAction.AwaitSync(replicaId, peer)));
+                inputs.add(new ReplicaInput.SecondaryInSync(replicaId, peer));
                 inputs.add(
                         new ReplicaInput.CommandReceived(
-                                new VmAction.ForceCheckpoint(runRight, peer, true)));
-                inputs.add(new ReplicaInput.WentSolo(runRight, peer, List.of()));
-                inputs.add(new ReplicaInput.GoSoloFailed(runRight, peer, "test failure"));
+                                new VmAction.StartSync(replicaId, peer, PAIR_ADDRESS)));
+                inputs.add(new ReplicaInput.SyncProgressed(replicaId, peer, SyncStage.DISKS, 50));
+                inputs.add(new ReplicaInput.SyncCompleted(replicaId, peer, List.of()));
+                inputs.add(new ReplicaInput.SyncFailed(replicaId, peer, "test failure", true));
+                inputs.add(new ReplicaInput.SyncFailed(replicaId, peer, "test failure", false));
+                inputs.add(new ReplicaInput.CommandReceived(new VmAction.GoSolo(replicaId, peer)));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(new VmAction.BorrowDisks(replicaId, peer)));
+                inputs.add(
+                        new ReplicaInput.CommandReceived(
+                                new VmAction.ForceCheckpoint(replicaId, peer, true)));
+                inputs.add(new ReplicaInput.WentSolo(replicaId, peer, List.of()));
+                inputs.add(new ReplicaInput.GoSoloFailed(replicaId, peer, "test failure"));
                 inputs.add(
                         new ReplicaInput.ProblemDetected(
-                                runRight, new VmInput.PeerLost(runRight, peer, "silent")));
+                                replicaId, new VmInput.PeerLost(replicaId, peer, "silent")));
                 inputs.add(
                         new ReplicaInput.Discovered(
-                                runRight, true, "found", new Syncing(peer, false)));
+                                replicaId, true, "found", new Syncing(peer, false)));
             }
-            inputs.add(start(runRight));
+            inputs.add(startCommand(replicaId));
             inputs.add(
                     new ReplicaInput.CommandReceived(
-                            new VmAction.CheckRunning(runRight, SPEC.level())));
-            inputs.add(new ReplicaInput.CommandReceived(new VmAction.CheckGuestHealth(runRight)));
-            inputs.add(new ReplicaInput.Started(runRight, 5, "pid 1"));
-            inputs.add(new ReplicaInput.StartedAndExited(runRight, "exit 1"));
-            inputs.add(new ReplicaInput.StopCompleted(runRight));
-            inputs.add(new ReplicaInput.StopFailed(runRight, "process is stuck"));
+                            new VmAction.CheckRunning(replicaId, SPEC.level())));
+            inputs.add(new ReplicaInput.CommandReceived(new VmAction.CheckGuestHealth(replicaId)));
+            inputs.add(new ReplicaInput.Started(replicaId, 5, "pid 1"));
+            inputs.add(new ReplicaInput.StartedAndExited(replicaId, "exit 1"));
+            inputs.add(new ReplicaInput.StopCompleted(replicaId));
+            inputs.add(new ReplicaInput.StopFailed(replicaId, "process is stuck"));
             for (var cause : Cause.values()) {
-                inputs.add(new ReplicaInput.Exited(runRight, cause, "gone"));
+                inputs.add(new ReplicaInput.Exited(replicaId, cause, "gone"));
             }
             inputs.add(
                     new ReplicaInput.ProblemDetected(
-                            runRight, new VmInput.GuestPanicked(runRight)));
+                            replicaId, new VmInput.GuestPanicked(replicaId)));
         }
         return inputs;
     }
@@ -631,7 +631,7 @@ class ReplicaStateMachineTest {
             for (boolean isRunning : List.of(true, false)) {
                 var context = new ReplicaContext(hasLease, isRunning, Optional.of("kernel panic"));
                 for (var input : inputs()) {
-                    ServerSideInvariants.check(
+                    ServerSideInvariants.checkReplicaTransition(
                             state,
                             context,
                             input,

@@ -54,10 +54,10 @@ class ComponentStateMachineTest {
     void reportsOverheatingOnlyWhenSustained() {
         submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
         submitReadings(
-                Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD - 1);
+                Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.OVERHEATED_POLLS_THRESHOLD - 1);
         assertThat(reportedHealth()).isEqualTo(Health.HEALTHY);
         submitReadings(Kind.TEMPERATURE, Health.HEALTHY, 1);
-        submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.HOT_POLLS_THRESHOLD);
+        submitReadings(Kind.TEMPERATURE, Health.FAILED, ComponentStateMachine.OVERHEATED_POLLS_THRESHOLD);
         assertThat(reportedHealth()).isEqualTo(Health.FAILED);
     }
 
@@ -140,7 +140,7 @@ class ComponentStateMachineTest {
     }
 
     @Test
-    void stopsReportingFailedComponentSomeTimeAfterItsRemoval() {
+    void keepsReportingRemovedComponentAsFailedUntilRecoveryTimeElapses() {
         submitReadings(Kind.DRIVE, Health.FAILED, 1);
         for (int poll = 1; poll < RECOVERY_POLLS; poll++) {
             stateMachine = stateMachine.onReadings(List.of());

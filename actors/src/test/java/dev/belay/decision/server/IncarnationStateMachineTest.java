@@ -1,12 +1,12 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.SPEC;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.replicaId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.DiskHistory;
@@ -43,20 +43,20 @@ class IncarnationStateMachineTest {
 
     @Test
     void persistsAdmissionBeforeRequestingLease() {
-        assertThat(decide(new Joining(I1, true), new IncarnationInput.Admitted(I2)))
+        assertThat(decide(new Joining(INCARNATION_1, true), new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(
-                        Transition.of(new Serving(I2), new Persist(I2, false), new HoldLease(I2)));
+                        Transition.of(new Serving(INCARNATION_2), new Persist(INCARNATION_2, false), new HoldLease(INCARNATION_2)));
     }
 
     @Test
     void cleansUpFencedIncarnationBeforeRejoining() {
-        var cleaning = decide(new Serving(I2), new IncarnationInput.CleanUp(I2, true));
+        var cleaning = decide(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_2, true));
         assertThat(cleaning.commands())
-                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(I2));
+                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
         assertThat(decide(cleaning.state(), new IncarnationInput.CleanupCompleted()))
                 .isEqualTo(
                         Transition.of(
-                                new Joining(I2, true), new Persist(I2, true), new Join(I2, true)));
+                                new Joining(INCARNATION_2, true), new Persist(INCARNATION_2, true), new Join(INCARNATION_2, true)));
     }
 
     /**
@@ -64,7 +64,7 @@ class IncarnationStateMachineTest {
      */
     @Test
     void newServerSetsExistingDisksAside() {
-        for (var state : List.of(new Joining(Incarnation.NONE, false), new Joining(I2, true))) {
+        for (var state : List.of(new Joining(Incarnation.NONE, false), new Joining(INCARNATION_2, true))) {
             var cleaning = decide(state, new IncarnationInput.CleanUp(Incarnation.NONE, true));
             assertThat(cleaning.commands()).contains(new KillAllReplicas(Incarnation.NONE, true));
             var failed = decide(cleaning.state(), new IncarnationInput.CleanupFailed());
@@ -93,42 +93,42 @@ class IncarnationStateMachineTest {
 
     @Test
     void ignoresLateAdmissionOfCleanedUpIncarnation() {
-        var joining = decide(new Reattaching(I2, true, false), new IncarnationInput.Reattached());
-        assertThat(joining.commands()).containsExactly(new Join(I2, true));
-        assertThat(decide(joining.state(), new IncarnationInput.Admitted(I2)))
+        var joining = decide(new Reattaching(INCARNATION_2, true, false), new IncarnationInput.Reattached());
+        assertThat(joining.commands()).containsExactly(new Join(INCARNATION_2, true));
+        assertThat(decide(joining.state(), new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(Transition.of(joining.state()));
     }
 
     @Test
     void ignoresLateAdmissionFromBeforeReboot() {
-        var cleaning = decide(new Reattaching(I2, false, true), new IncarnationInput.Reattached());
-        assertThat(cleaning.commands()).contains(new KillAllReplicas(I2));
-        assertThat(decide(cleaning.state(), new IncarnationInput.Admitted(I2)))
+        var cleaning = decide(new Reattaching(INCARNATION_2, false, true), new IncarnationInput.Reattached());
+        assertThat(cleaning.commands()).contains(new KillAllReplicas(INCARNATION_2));
+        assertThat(decide(cleaning.state(), new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(Transition.of(cleaning.state()));
         var joining = decide(cleaning.state(), new IncarnationInput.CleanupCompleted());
-        assertThat(decide(joining.state(), new IncarnationInput.Admitted(I2)))
+        assertThat(decide(joining.state(), new IncarnationInput.Admitted(INCARNATION_2)))
                 .isEqualTo(Transition.of(joining.state()));
     }
 
     @Test
     void cleansUpBeforeAcceptingNewerIncarnation() {
-        for (var state : List.of(new Joining(I2, false), new Serving(I2))) {
-            assertThat(decide(state, new IncarnationInput.Admitted(I3)).state())
-                    .isEqualTo(new CleaningUp(I2, I3, true));
+        for (var state : List.of(new Joining(INCARNATION_2, false), new Serving(INCARNATION_2))) {
+            assertThat(decide(state, new IncarnationInput.Admitted(INCARNATION_3)).state())
+                    .isEqualTo(new CleaningUp(INCARNATION_2, INCARNATION_3, true));
         }
     }
 
     @Test
-    void retriesFailedCleanupWithoutReportingIt() {
-        var failed = decide(new CleaningUp(I2, I2, true), new IncarnationInput.CleanupFailed());
+    void retriesFailedCleanupOnNextTick() {
+        var failed = decide(new CleaningUp(INCARNATION_2, INCARNATION_2, true), new IncarnationInput.CleanupFailed());
         assertThat(failed.commands()).isEmpty();
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
-                .contains(new KillAllReplicas(I2));
+                .contains(new KillAllReplicas(INCARNATION_2));
     }
 
     @Test
     void ignoresOtherInputsWhileReattaching() {
-        var reattaching = new Reattaching(I2, false, false);
+        var reattaching = new Reattaching(INCARNATION_2, false, false);
         assertThat(decide(reattaching, new IncarnationInput.Tick()).commands())
                 .containsExactly(new Reattach());
         for (var input : inputs()) {
@@ -141,35 +141,35 @@ class IncarnationStateMachineTest {
 
     @Test
     void rejoinsWhenLeaseIsRefused() {
-        assertThat(decide(new Serving(I2), new IncarnationInput.LeaseRefused(I2)))
-                .isEqualTo(Transition.of(new Joining(I2, false), new Join(I2, false)));
+        assertThat(decide(new Serving(INCARNATION_2), new IncarnationInput.LeaseRefused(INCARNATION_2)))
+                .isEqualTo(Transition.of(new Joining(INCARNATION_2, false), new Join(INCARNATION_2, false)));
     }
 
     @Test
     void ignoresLeaseRefusalForAnotherIncarnation() {
-        for (var state : List.of(new Joining(I2, false), new Serving(I2))) {
-            assertThat(decide(state, new IncarnationInput.LeaseRefused(I1)))
+        for (var state : List.of(new Joining(INCARNATION_2, false), new Serving(INCARNATION_2))) {
+            assertThat(decide(state, new IncarnationInput.LeaseRefused(INCARNATION_1)))
                     .isEqualTo(Transition.of(state));
         }
-        assertThat(decide(new Joining(I2, false), new IncarnationInput.LeaseRefused(I2)).commands())
-                .containsExactly(new Join(I2, false));
+        assertThat(decide(new Joining(INCARNATION_2, false), new IncarnationInput.LeaseRefused(INCARNATION_2)).commands())
+                .containsExactly(new Join(INCARNATION_2, false));
     }
 
     @Test
     void acceptsCleanupCommandIfVmsMayStillBeRunning() {
-        for (var lastIncarnationToClean : List.of(Incarnation.NONE, I2, I3)) {
+        for (var upTo : List.of(Incarnation.NONE, INCARNATION_2, INCARNATION_3)) {
             assertThat(
                             decide(
-                                            new Joining(I2, false),
+                                            new Joining(INCARNATION_2, false),
                                             new IncarnationInput.CleanUp(
-                                                    lastIncarnationToClean, true))
+                                                    upTo, true))
                                     .state())
-                    .isEqualTo(new CleaningUp(I2, lastIncarnationToClean, true));
+                    .isEqualTo(new CleaningUp(INCARNATION_2, upTo, true));
         }
-        assertThat(decide(new Joining(I1, true), new IncarnationInput.CleanUp(I2, true)).state())
-                .isEqualTo(new CleaningUp(I1, I2, true));
-        assertThat(decide(new Serving(I2), new IncarnationInput.CleanUp(I3, false)).state())
-                .isEqualTo(new CleaningUp(I2, I3, true));
+        assertThat(decide(new Joining(INCARNATION_1, true), new IncarnationInput.CleanUp(INCARNATION_2, true)).state())
+                .isEqualTo(new CleaningUp(INCARNATION_1, INCARNATION_2, true));
+        assertThat(decide(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_3, false)).state())
+                .isEqualTo(new CleaningUp(INCARNATION_2, INCARNATION_3, true));
     }
 
     /**
@@ -178,10 +178,10 @@ class IncarnationStateMachineTest {
      */
     @Test
     void ignoresStaleCleanupCommand() {
-        assertIgnored(new Joining(I2, false), new IncarnationInput.CleanUp(I1, true));
-        assertIgnored(new Joining(I2, true), new IncarnationInput.CleanUp(I2, true));
-        assertIgnored(new Serving(I2), new IncarnationInput.CleanUp(I1, true));
-        assertIgnored(new Serving(I2), new IncarnationInput.CleanUp(I2, false));
+        assertIgnored(new Joining(INCARNATION_2, false), new IncarnationInput.CleanUp(INCARNATION_1, true));
+        assertIgnored(new Joining(INCARNATION_2, true), new IncarnationInput.CleanUp(INCARNATION_2, true));
+        assertIgnored(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_1, true));
+        assertIgnored(new Serving(INCARNATION_2), new IncarnationInput.CleanUp(INCARNATION_2, false));
     }
 
     private static void assertIgnored(IncarnationState state, IncarnationInput input) {
@@ -190,13 +190,13 @@ class IncarnationStateMachineTest {
 
     @Test
     void acceptsVmStartOnlyForCurrentIncarnation() {
-        var start = new VmAction.StartReplica(runRight(E7, ALPHA, I2), SPEC, DiskHistory.NONE);
-        for (var state : List.of(new Serving(I2), new Joining(I2, false))) {
+        var start = new VmAction.StartReplica(replicaId(EPOCH_7, ALPHA, INCARNATION_2), SPEC, DiskHistory.NONE);
+        for (var state : List.of(new Serving(INCARNATION_2), new Joining(INCARNATION_2, false))) {
             assertThat(IncarnationStateMachine.acceptsCommand(state, start))
                     .as("%s", state)
                     .isTrue();
         }
-        for (var state : List.of(new Serving(I1), new Serving(I3), new Joining(I2, true))) {
+        for (var state : List.of(new Serving(INCARNATION_1), new Serving(INCARNATION_3), new Joining(INCARNATION_2, true))) {
             assertThat(IncarnationStateMachine.acceptsCommand(state, start))
                     .as("%s", state)
                     .isFalse();
@@ -205,23 +205,23 @@ class IncarnationStateMachineTest {
 
     @Test
     void acceptsVmStopForAnyIncarnation() {
-        var stop = new VmAction.StopReplica(runRight(E7, ALPHA, I1), true);
+        var stop = new VmAction.StopReplica(replicaId(EPOCH_7, ALPHA, INCARNATION_1), true);
         for (var state :
                 List.of(
-                        new Serving(I2),
-                        new Joining(I2, false),
-                        new Joining(I2, true),
-                        new IncarnationState.Leaving(I2))) {
+                        new Serving(INCARNATION_2),
+                        new Joining(INCARNATION_2, false),
+                        new Joining(INCARNATION_2, true),
+                        new IncarnationState.Leaving(INCARNATION_2))) {
             assertThat(IncarnationStateMachine.acceptsCommand(state, stop))
                     .as("%s", state)
                     .isTrue();
         }
         for (var state :
                 List.of(
-                        new Reattaching(I2, false, false),
-                        new CleaningUp(I2, I2, true),
-                        new IncarnationState.FinalCleanup(I2, true),
-                        new IncarnationState.Left(I2))) {
+                        new Reattaching(INCARNATION_2, false, false),
+                        new CleaningUp(INCARNATION_2, INCARNATION_2, true),
+                        new IncarnationState.FinalCleanup(INCARNATION_2, true),
+                        new IncarnationState.Left(INCARNATION_2))) {
             assertThat(IncarnationStateMachine.acceptsCommand(state, stop))
                     .as("%s", state)
                     .isFalse();
@@ -232,13 +232,13 @@ class IncarnationStateMachineTest {
 
     static Stream<IncarnationState> states() {
         var states = new ArrayList<IncarnationState>();
-        for (var incarnation : List.of(Incarnation.NONE, I1, I2)) {
+        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2)) {
             for (boolean flag : List.of(true, false)) {
                 states.add(new Reattaching(incarnation, flag, true));
                 states.add(new Reattaching(incarnation, flag, false));
                 states.add(new Joining(incarnation, flag));
                 states.add(new CleaningUp(incarnation, incarnation, flag));
-                states.add(new CleaningUp(incarnation, I2, flag));
+                states.add(new CleaningUp(incarnation, INCARNATION_2, flag));
             }
             states.add(new Serving(incarnation));
         }
@@ -251,7 +251,7 @@ class IncarnationStateMachineTest {
         inputs.add(new IncarnationInput.Tick());
         inputs.add(new IncarnationInput.CleanupCompleted());
         inputs.add(new IncarnationInput.CleanupFailed());
-        for (var incarnation : List.of(Incarnation.NONE, I1, I2, I3)) {
+        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
             inputs.add(new IncarnationInput.Admitted(incarnation));
             inputs.add(new IncarnationInput.LeaseRefused(incarnation));
             inputs.add(new IncarnationInput.CleanUp(incarnation, true));
@@ -264,16 +264,16 @@ class IncarnationStateMachineTest {
     @MethodSource("states")
     void invariantsHoldForEveryStateAndInput(IncarnationState state) {
         for (var input : inputs()) {
-            ServerSideInvariants.check(state, input, decide(state, input));
+            ServerSideInvariants.checkIncarnationTransition(state, input, decide(state, input));
         }
-        for (var incarnation : List.of(Incarnation.NONE, I1, I2, I3)) {
-            var runRight = runRight(E7, ALPHA, incarnation);
+        for (var incarnation : List.of(Incarnation.NONE, INCARNATION_1, INCARNATION_2, INCARNATION_3)) {
+            var replicaId = replicaId(EPOCH_7, ALPHA, incarnation);
             for (var command :
                     List.of(
-                            new VmAction.StartReplica(runRight, SPEC, DiskHistory.NONE),
-                            new VmAction.StopReplica(runRight, true),
-                            new VmAction.CheckRunning(runRight, SPEC.level()))) {
-                ServerSideInvariants.check(
+                            new VmAction.StartReplica(replicaId, SPEC, DiskHistory.NONE),
+                            new VmAction.StopReplica(replicaId, true),
+                            new VmAction.CheckRunning(replicaId, SPEC.level()))) {
+                ServerSideInvariants.checkCommandAcceptance(
                         state, command, IncarnationStateMachine.acceptsCommand(state, command));
             }
         }
@@ -281,17 +281,17 @@ class IncarnationStateMachineTest {
 
     @Test
     void shutdownStopsGuestsThenCleansUpThenSignsOff() {
-        var leaving = decide(new Serving(I2), new IncarnationInput.Leave());
+        var leaving = decide(new Serving(INCARNATION_2), new IncarnationInput.Leave());
         assertThat(leaving.commands()).containsExactly(new IncarnationCommand.ShutDownGuests());
 
         var finalCleanup = decide(leaving.state(), new IncarnationInput.GuestsShutDown());
         assertThat(finalCleanup.commands())
-                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(I2));
+                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
 
         var signedOff = decide(finalCleanup.state(), new IncarnationInput.CleanupCompleted());
         assertThat(signedOff.commands())
                 .as("the cleanup is persisted before the sign-off")
-                .containsExactly(new Persist(I2, true), new IncarnationCommand.SignOff(I2));
+                .containsExactly(new Persist(INCARNATION_2, true), new IncarnationCommand.SignOff(INCARNATION_2));
     }
 
     /**
@@ -300,24 +300,24 @@ class IncarnationStateMachineTest {
      */
     @Test
     void doesNotRejoinAfterSignOff() {
-        var signedOff = new IncarnationState.Left(I2);
+        var signedOff = new IncarnationState.Left(INCARNATION_2);
         assertThat(decide(signedOff, new IncarnationInput.Tick()))
-                .isEqualTo(Transition.of(signedOff, new IncarnationCommand.SignOff(I2)));
-        assertThat(decide(signedOff, new IncarnationInput.Admitted(I3)))
+                .isEqualTo(Transition.of(signedOff, new IncarnationCommand.SignOff(INCARNATION_2)));
+        assertThat(decide(signedOff, new IncarnationInput.Admitted(INCARNATION_3)))
                 .isEqualTo(Transition.of(signedOff));
-        assertThat(decide(signedOff, new IncarnationInput.CleanUp(I2, true)))
+        assertThat(decide(signedOff, new IncarnationInput.CleanUp(INCARNATION_2, true)))
                 .isEqualTo(Transition.of(signedOff));
     }
 
     @Test
     void completesPendingCleanupBeforeSignOff() {
-        var finalCleanup = decide(new CleaningUp(I1, I2, true), new IncarnationInput.Leave());
+        var finalCleanup = decide(new CleaningUp(INCARNATION_1, INCARNATION_2, true), new IncarnationInput.Leave());
         assertThat(finalCleanup)
-                .isEqualTo(Transition.of(new IncarnationState.FinalCleanup(I2, true)));
+                .isEqualTo(Transition.of(new IncarnationState.FinalCleanup(INCARNATION_2, true)));
         var failed = decide(finalCleanup.state(), new IncarnationInput.CleanupFailed());
         assertThat(decide(failed.state(), new IncarnationInput.Tick()).commands())
-                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(I2));
-        assertThat(decide(new Joining(I2, true), new IncarnationInput.Leave()).commands())
-                .containsExactly(new IncarnationCommand.SignOff(I2));
+                .containsExactly(new HoldLease(Incarnation.NONE), new KillAllReplicas(INCARNATION_2));
+        assertThat(decide(new Joining(INCARNATION_2, true), new IncarnationInput.Leave()).commands())
+                .containsExactly(new IncarnationCommand.SignOff(INCARNATION_2));
     }
 }

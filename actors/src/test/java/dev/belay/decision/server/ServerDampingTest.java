@@ -1,12 +1,12 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyServerEvents;
@@ -43,26 +43,26 @@ class ServerDampingTest {
             new FailureHistory(3, List.of(1L, 2L, 3L), true);
 
     private ServerState state = LIVE;
-    private List<ServerAction> actions = List.of();
+    private List<ServerAction> lastActions = List.of();
 
     private Decision<ServerEvent, ServerAction> submit(ServerInput input) {
-        var decision = ServerStateMachine.decide(ALPHA, state, AT, input);
+        var decision = ServerStateMachine.decide(ALPHA, state, NOW, input);
         if (decision instanceof Accepted<ServerEvent, ServerAction> accepted) {
             state = applyServerEvents(state, accepted.events());
-            actions = accepted.actions();
+            lastActions = accepted.actions();
         }
         return decision;
     }
 
     private Incarnation incarnation() {
-        return ServerDecisionInvariants.incarnation(state);
+        return ServerDecisionInvariants.incarnationOf(state);
     }
 
-    private FailureHistory failures() {
+    private FailureHistory failureHistory() {
         return ((ServerState.Registered) state).failures();
     }
 
-    private static ServerInput.Lost lostInput(
+    private static ServerInput.Lost serverLost(
             Incarnation incarnation, int unreachableCount, int serverCount) {
         return new ServerInput.Lost(
                 incarnation,
@@ -77,14 +77,14 @@ class ServerDampingTest {
 
     private void failAndRejoin(int times) {
         for (int round = 0; round < times; round++) {
-            submit(lostInput(incarnation(), 1, 3));
+            submit(serverLost(incarnation(), 1, 3));
             submit(
                     new ServerInput.LeaseExpired(
                             incarnation(),
-                            ServerAction.AwaitLeaseExpiry.FENCED,
+                            ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                             "lease expired",
                             Optional.empty()));
-            submit(ServerStateMachineTest.join("boot-" + round, incarnation(), true));
+            submit(ServerStateMachineTest.joinRequest("boot-" + round, incarnation(), true));
         }
         assertThat(state).isInstanceOf(Live.class);
     }
@@ -92,7 +92,7 @@ class ServerDampingTest {
     @Nested
     class Maintenance {
         private static final Optional<ServerState.Maintenance> IN_MAINTENANCE =
-                Optional.of(new ServerState.Maintenance(AT, false));
+                Optional.of(new ServerState.Maintenance(NOW, false));
 
         private Optional<ServerState.Maintenance> maintenance() {
             return ((ServerState.Registered) state).maintenance();
@@ -103,27 +103,27 @@ class ServerDampingTest {
             submit(new ServerInput.BeginMaintenance(false));
             assertThat(maintenance()).isEqualTo(IN_MAINTENANCE);
 
-            submit(new ServerInput.Reserve(new VmName("new"), E7, MEMORY_MIB));
-            assertThat(actions)
+            submit(new ServerInput.Reserve(new VmName("new"), EPOCH_7, MEMORY_MIB));
+            assertThat(lastActions)
                     .containsExactly(
                             new ServerAction.NotifyVm(
                                     new VmName("new"),
                                     new VmInput.ReservationRefused(
                                             ALPHA,
-                                            E7,
+                                            EPOCH_7,
                                             ServerExplanation.maintenanceReason(ALPHA))));
 
-            submit(new ServerInput.Reserve(WEB, E8, MEMORY_MIB));
-            assertThat(actions)
+            submit(new ServerInput.Reserve(WEB, EPOCH_8, MEMORY_MIB));
+            assertThat(lastActions)
                     .containsExactly(
-                            new ServerAction.NotifyVm(WEB, new VmInput.Reserved(ALPHA, I2, E8)));
+                            new ServerAction.NotifyVm(WEB, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)));
 
             submit(new ServerInput.EndMaintenance());
-            submit(new ServerInput.Reserve(new VmName("new"), E7, MEMORY_MIB));
-            assertThat(actions)
+            submit(new ServerInput.Reserve(new VmName("new"), EPOCH_7, MEMORY_MIB));
+            assertThat(lastActions)
                     .containsExactly(
                             new ServerAction.NotifyVm(
-                                    new VmName("new"), new VmInput.Reserved(ALPHA, I2, E7)));
+                                    new VmName("new"), new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)));
         }
 
         @Test
@@ -148,21 +148,21 @@ class ServerDampingTest {
             submit(new ServerInput.BeginMaintenance(false));
             failAndRejoin(5);
 
-            assertThat(failures()).isEqualTo(FailureHistory.NONE);
+            assertThat(failureHistory()).isEqualTo(FailureHistory.NONE);
             assertThat(maintenance()).isEqualTo(IN_MAINTENANCE);
 
             submit(new ServerInput.EndMaintenance());
             failAndRejoin(1);
-            assertThat(failures().count()).isEqualTo(1);
+            assertThat(failureHistory().count()).isEqualTo(1);
         }
 
         @Test
         void doesNotPowerOffLostServerWithoutVms() {
-            state = ServerStateMachineTest.live(java.util.Map.of());
+            state = ServerStateMachineTest.liveServerWith(java.util.Map.of());
             submit(new ServerInput.BeginMaintenance(false));
-            submit(lostInput(I2, 1, 3));
+            submit(serverLost(INCARNATION_2, 1, 3));
 
-            assertThat(actions).containsExactly(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
+            assertThat(lastActions).containsExactly(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
             assertThat(ServerStateMachine.pendingActions(state))
                     .containsExactly(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
         }
@@ -170,9 +170,9 @@ class ServerDampingTest {
         @Test
         void powersOffLostServerThatStillHasVm() {
             submit(new ServerInput.BeginMaintenance(false));
-            submit(lostInput(I2, 1, 3));
+            submit(serverLost(INCARNATION_2, 1, 3));
 
-            assertThat(actions).contains(new ServerAction.CallFenceAgent(ALPHA, I2));
+            assertThat(lastActions).contains(new ServerAction.CallFenceAgent(ALPHA, INCARNATION_2));
         }
 
         @Test
@@ -196,11 +196,11 @@ class ServerDampingTest {
         @Test
         void beginsAtThirdFailureWithinWindow() {
             failAndRejoin(2);
-            assertThat(failures().quarantined()).isFalse();
+            assertThat(failureHistory().quarantined()).isFalse();
             failAndRejoin(1);
 
-            assertThat(failures()).isEqualTo(QUARANTINED);
-            assertThat(actions)
+            assertThat(failureHistory()).isEqualTo(QUARANTINED);
+            assertThat(lastActions)
                     .as("the cooldown starts when the server rejoins")
                     .contains(new ServerAction.ScheduleCoolDown(incarnation()));
         }
@@ -214,7 +214,7 @@ class ServerDampingTest {
             for (int round = 0; round < 4; round++) {
                 submit(
                         new ServerInput.Lost(
-                                I2,
+                                INCARNATION_2,
                                 List.of(),
                                 1,
                                 3,
@@ -223,15 +223,15 @@ class ServerDampingTest {
                                 ServerInput.FencingMode.AFTER_LEASE_EXPIRY,
                                 round + 1));
                 assertThat(state).isInstanceOf(ServerState.Suspect.class);
-                submit(new ServerInput.Responded(I2));
+                submit(new ServerInput.Responded(INCARNATION_2));
             }
 
-            assertThat(failures().quarantined()).isTrue();
-            assertThat(actions)
+            assertThat(failureHistory().quarantined()).isTrue();
+            assertThat(lastActions)
                     .as("the cooldown starts when the server responds")
-                    .containsExactly(new ServerAction.ScheduleCoolDown(I2));
-            submit(new ServerInput.CooledDown(I2));
-            assertThat(failures().quarantined()).isFalse();
+                    .containsExactly(new ServerAction.ScheduleCoolDown(INCARNATION_2));
+            submit(new ServerInput.CooledDown(INCARNATION_2));
+            assertThat(failureHistory().quarantined()).isFalse();
         }
 
         @Test
@@ -240,7 +240,7 @@ class ServerDampingTest {
             submit(new ServerInput.FailureExpired(1));
             failAndRejoin(1);
 
-            assertThat(failures()).isEqualTo(new FailureHistory(3, List.of(2L, 3L), false));
+            assertThat(failureHistory()).isEqualTo(new FailureHistory(3, List.of(2L, 3L), false));
         }
 
         /**
@@ -250,53 +250,53 @@ class ServerDampingTest {
         @Test
         void undetectedRebootDoesNotCountAsFailure() {
             for (int round = 0; round < 5; round++) {
-                submit(ServerStateMachineTest.join("boot-" + round, incarnation(), true));
+                submit(ServerStateMachineTest.joinRequest("boot-" + round, incarnation(), true));
             }
 
             assertThat(incarnation()).isEqualTo(new Incarnation(7));
-            assertThat(failures()).isEqualTo(FailureHistory.NONE);
+            assertThat(failureHistory()).isEqualTo(FailureHistory.NONE);
         }
 
         @Test
-        void stillAcceptsMemoryReservations() {
-            state = LIVE.with(QUARANTINED);
+        void doesNotBlockMemoryReservations() {
+            state = LIVE.withFailures(QUARANTINED);
             var newVm = new VmName("new");
 
-            submit(new ServerInput.Reserve(newVm, E7, MEMORY_MIB));
-            assertThat(actions)
+            submit(new ServerInput.Reserve(newVm, EPOCH_7, MEMORY_MIB));
+            assertThat(lastActions)
                     .containsExactly(
-                            new ServerAction.NotifyVm(newVm, new VmInput.Reserved(ALPHA, I2, E7)));
+                            new ServerAction.NotifyVm(newVm, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)));
 
-            submit(new ServerInput.Reserve(WEB, E8, MEMORY_MIB));
-            assertThat(actions)
+            submit(new ServerInput.Reserve(WEB, EPOCH_8, MEMORY_MIB));
+            assertThat(lastActions)
                     .containsExactly(
-                            new ServerAction.NotifyVm(WEB, new VmInput.Reserved(ALPHA, I2, E8)));
+                            new ServerAction.NotifyVm(WEB, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)));
         }
 
         @Test
         void endsAfterCooldown() {
-            state = LIVE.with(QUARANTINED);
+            state = LIVE.withFailures(QUARANTINED);
 
-            assertThat(submit(new ServerInput.CooledDown(I1))).isInstanceOf(Ignored.class);
-            submit(new ServerInput.CooledDown(I2));
+            assertThat(submit(new ServerInput.CooledDown(INCARNATION_1))).isInstanceOf(Ignored.class);
+            submit(new ServerInput.CooledDown(INCARNATION_2));
 
-            assertThat(failures()).isEqualTo(new FailureHistory(3, List.of(), false));
+            assertThat(failureHistory()).isEqualTo(new FailureHistory(3, List.of(), false));
         }
 
         @Test
         void anotherFailureRestartsCooldown() {
-            state = LIVE.with(QUARANTINED);
+            state = LIVE.withFailures(QUARANTINED);
             failAndRejoin(1);
 
-            assertThat(submit(new ServerInput.CooledDown(I2))).isInstanceOf(Ignored.class);
-            assertThat(failures().quarantined()).isTrue();
+            assertThat(submit(new ServerInput.CooledDown(INCARNATION_2))).isInstanceOf(Ignored.class);
+            assertThat(failureHistory().quarantined()).isTrue();
             assertThat(ServerStateMachine.pendingActions(state))
-                    .containsExactly(new ServerAction.ScheduleCoolDown(I3));
+                    .containsExactly(new ServerAction.ScheduleCoolDown(INCARNATION_3));
         }
 
         @Test
         void failuresDoNotExpireDuringQuarantine() {
-            state = LIVE.with(QUARANTINED);
+            state = LIVE.withFailures(QUARANTINED);
 
             assertThat(submit(new ServerInput.FailureExpired(1))).isInstanceOf(Ignored.class);
         }
@@ -305,26 +305,26 @@ class ServerDampingTest {
         void operatorCanEndQuarantineInAnyState() {
             for (var quarantined :
                     List.of(
-                            LIVE.with(QUARANTINED),
-                            FENCING.with(QUARANTINED),
-                            FENCED.with(QUARANTINED))) {
+                            LIVE.withFailures(QUARANTINED),
+                            FENCING.withFailures(QUARANTINED),
+                            FENCED.withFailures(QUARANTINED))) {
                 state = quarantined;
                 submit(new ServerInput.EndQuarantine());
-                assertThat(failures()).isEqualTo(new FailureHistory(3, List.of(), false));
+                assertThat(failureHistory()).isEqualTo(new FailureHistory(3, List.of(), false));
             }
             assertThat(submit(new ServerInput.EndQuarantine())).isInstanceOf(Ignored.class);
         }
 
         @Test
         void endQuarantineClearsFailuresEvenWhenNotQuarantined() {
-            state = LIVE.with(new FailureHistory(2, List.of(1L, 2L), false));
+            state = LIVE.withFailures(new FailureHistory(2, List.of(1L, 2L), false));
             submit(new ServerInput.EndQuarantine());
-            assertThat(failures()).isEqualTo(new FailureHistory(2, List.of(), false));
+            assertThat(failureHistory()).isEqualTo(new FailureHistory(2, List.of(), false));
         }
 
         @Test
-        void recoveryReschedulesFailureExpiry() {
-            state = LIVE.with(new FailureHistory(5, List.of(4L, 5L), false));
+        void supervisorRestartReschedulesFailureExpiry() {
+            state = LIVE.withFailures(new FailureHistory(5, List.of(4L, 5L), false));
 
             assertThat(ServerStateMachine.pendingActions(state))
                     .containsExactly(
@@ -337,25 +337,25 @@ class ServerDampingTest {
     class SuspendedFencing {
         @Test
         void recordsSuspensionOnceInsteadOfFencing() {
-            submit(lostInput(I2, 2, 3));
+            submit(serverLost(INCARNATION_2, 2, 3));
             assertThat(((Live) state).fencingSuspension())
                     .hasValue(new ServerState.FencingSuspension(2, 3));
 
-            assertThat(submit(lostInput(I2, 2, 3))).isInstanceOf(Ignored.class);
+            assertThat(submit(serverLost(INCARNATION_2, 2, 3))).isInstanceOf(Ignored.class);
         }
 
         @Test
         void endsWhenServerRejoins() {
-            submit(lostInput(I2, 2, 3));
-            submit(ServerStateMachineTest.join("boot-b", I2, false));
+            submit(serverLost(INCARNATION_2, 2, 3));
+            submit(ServerStateMachineTest.joinRequest("boot-b", INCARNATION_2, false));
 
             assertThat(state).isEqualTo(LIVE);
         }
 
         @Test
         void fencesServerOnceOtherServersAreBack() {
-            submit(lostInput(I2, 2, 3));
-            submit(lostInput(I2, 1, 3));
+            submit(serverLost(INCARNATION_2, 2, 3));
+            submit(serverLost(INCARNATION_2, 1, 3));
 
             assertThat(state).isInstanceOf(ServerState.Fencing.class);
         }
@@ -366,7 +366,7 @@ class ServerDampingTest {
         assertThat(
                         submit(
                                 new ServerInput.Lost(
-                                        I2,
+                                        INCARNATION_2,
                                         List.of(),
                                         1,
                                         3,
@@ -375,7 +375,7 @@ class ServerDampingTest {
                                         ServerInput.FencingMode.AT_ONCE,
                                         1)))
                 .isInstanceOf(Ignored.class);
-        submit(lostInput(I2, 1, 3));
+        submit(serverLost(INCARNATION_2, 1, 3));
         assertThat(state).as("armed again").isInstanceOf(ServerState.Fencing.class);
     }
 
@@ -383,8 +383,8 @@ class ServerDampingTest {
     class PowerOffConfirmation {
         @Test
         void fencesDespiteSuspensionAndWaitsForLeaseExpiry() {
-            submit(lostInput(I2, 2, 3));
-            submit(new ServerInput.ConfirmOff(I2, false));
+            submit(serverLost(INCARNATION_2, 2, 3));
+            submit(new ServerInput.ConfirmOff(INCARNATION_2, false));
 
             assertThat(state)
                     .isInstanceOfSatisfying(
@@ -394,18 +394,18 @@ class ServerDampingTest {
                                             .extracting(Evidence::description)
                                             .containsExactly(
                                                     "an operator confirmed that alpha is powered off"));
-            assertThat(actions).contains(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
+            assertThat(lastActions).contains(ServerStateMachineTest.AWAIT_LEASE_EXPIRY);
         }
 
         @Test
         void isIgnoredWhileFencing() {
             state = FENCING;
-            assertThat(submit(new ServerInput.ConfirmOff(I2, false))).isInstanceOf(Ignored.class);
+            assertThat(submit(new ServerInput.ConfirmOff(INCARNATION_2, false))).isInstanceOf(Ignored.class);
         }
 
         @Test
         void isRejectedWhenServerResponds() {
-            assertThat(submit(new ServerInput.ConfirmOff(I2, true)))
+            assertThat(submit(new ServerInput.ConfirmOff(INCARNATION_2, true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
                             rejected -> assertThat(rejected.reason()).isEqualTo(Reason.CONFLICT));

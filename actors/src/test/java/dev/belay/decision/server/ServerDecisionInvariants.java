@@ -20,7 +20,7 @@ public final class ServerDecisionInvariants {
         var state = before;
         boolean hasFencingProof = before instanceof ServerState.Fenced;
         for (var event : decision.events()) {
-            var currentIncarnation = incarnation(state);
+            var currentIncarnation = incarnationOf(state);
             state = ServerEventApplier.apply(state, event);
             switch (event) {
                 case ServerEvent.ServerAdmitted(_, var server) -> {
@@ -49,9 +49,9 @@ public final class ServerDecisionInvariants {
                     assertThat(hasFencingProof).isTrue();
                     hasFencingProof = false;
                 }
-                case ServerEvent.ServerFenced(_, _, var incarnation, _) ->
+                case ServerEvent.FencingBegan(_, _, var incarnation, _) ->
                         assertThat(incarnation).isEqualTo(currentIncarnation);
-                default -> assertThat(incarnation(state)).isEqualTo(currentIncarnation);
+                default -> assertThat(incarnationOf(state)).isEqualTo(currentIncarnation);
             }
         }
         for (var action : decision.actions()) {
@@ -73,10 +73,10 @@ public final class ServerDecisionInvariants {
                     .isInstanceOfSatisfying(
                             ServerInput.Join.class,
                             join -> {
-                                assertThat(admittedServer.admits(join.bootId(), join.terms()))
+                                assertThat(admittedServer.matchesJoin(join.bootId(), join.leaseTerms()))
                                         .as("admission %s matches request %s", admittedServer, join)
                                         .isTrue();
-                                assertThat(admittedServer.admits("boot-other", join.terms()))
+                                assertThat(admittedServer.matchesJoin("boot-other", join.leaseTerms()))
                                         .isFalse();
                             });
         }
@@ -98,7 +98,7 @@ public final class ServerDecisionInvariants {
         };
     }
 
-    public static Incarnation incarnation(ServerState state) {
+    public static Incarnation incarnationOf(ServerState state) {
         return state instanceof ServerState.Registered registered
                 ? registered.server().incarnation()
                 : Incarnation.NONE;

@@ -1,14 +1,14 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.LEASE_TERMS;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NO_CARRIER;
-import static dev.belay.decision.Samples.OTHER_QEMU;
+import static dev.belay.decision.Samples.OLDER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyServerEvents;
@@ -16,7 +16,7 @@ import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
 import static dev.belay.decision.server.ServerStateMachineTest.FENCING;
 import static dev.belay.decision.server.ServerStateMachineTest.LIVE;
 import static dev.belay.decision.server.ServerStateMachineTest.SERVER;
-import static dev.belay.decision.server.ServerStateMachineTest.join;
+import static dev.belay.decision.server.ServerStateMachineTest.joinRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -43,16 +43,16 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class ServerFencingProofTest {
     private static final ServerInput AGENT_CONFIRMED_OFF =
-            new ServerInput.FenceAgentFinished(I2, true, "off");
-    private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(I2, false);
+            new ServerInput.FenceAgentFinished(INCARNATION_2, true, "off");
+    private static final ServerInput OPERATOR_CONFIRMED_OFF = new ServerInput.ConfirmOff(INCARNATION_2, false);
 
     private static Fenced fencedBy(FencingProof.Kind kind) {
-        return new Fenced(SERVER, new FencingProof(kind, "test proof", AT), FailureHistory.NONE);
+        return new Fenced(SERVER, new FencingProof(kind, "test proof", NOW), FailureHistory.NONE);
     }
 
     private static Decision<ServerEvent, ServerAction> decide(
             ServerState state, ServerInput input) {
-        return ServerStateMachine.decide(ALPHA, state, AT, input);
+        return ServerStateMachine.decide(ALPHA, state, NOW, input);
     }
 
     private static Accepted<ServerEvent, ServerAction> decideAccepted(
@@ -62,7 +62,7 @@ class ServerFencingProofTest {
 
     private static ServerInput.Join joinWithQemu(boolean isCleanedUp, QemuInfo qemu) {
         return new ServerInput.Join(
-                "boot-b", 4096, I2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
+                "boot-b", 4096, INCARNATION_2, isCleanedUp, LEASE_TERMS, Optional.of(qemu));
     }
 
     /**
@@ -76,7 +76,7 @@ class ServerFencingProofTest {
             assertThat(decideAccepted(FENCED, AGENT_CONFIRMED_OFF).events())
                     .containsExactly(
                             new ServerEvent.FencingProved(
-                                    AT, I2, new FencingProof(FencingProof.Kind.AGENT, "off", AT)));
+                                    NOW, INCARNATION_2, new FencingProof(FencingProof.Kind.AGENT, "off", NOW)));
         }
 
         @Test
@@ -84,19 +84,19 @@ class ServerFencingProofTest {
             assertThat(decideAccepted(FENCED, OPERATOR_CONFIRMED_OFF).events())
                     .containsExactly(
                             new ServerEvent.FencingProved(
-                                    AT,
-                                    I2,
+                                    NOW,
+                                    INCARNATION_2,
                                     new FencingProof(
                                             FencingProof.Kind.PERSON,
                                             "an operator confirmed that the server is powered off",
-                                            AT)));
+                                            NOW)));
         }
 
         @Test
         void ignoresFailedOrStaleFenceAgentResult() {
-            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I2, false, "no response")))
+            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(INCARNATION_2, false, "no response")))
                     .isInstanceOf(Ignored.class);
-            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(I1, true, "off")))
+            assertThat(decide(FENCED, new ServerInput.FenceAgentFinished(INCARNATION_1, true, "off")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -110,8 +110,8 @@ class ServerFencingProofTest {
 
     @ParameterizedTest
     @CsvSource({"AGENT,fence agent", "PERSON,operator"})
-    void joinRequestVoidsProofByPowerOff(FencingProof.Kind kind, String confirmedBy) {
-        assertThat(decideAccepted(fencedBy(kind), join("boot-b", I2, false)).events())
+    void joinRequestVoidsPowerOffProof(FencingProof.Kind kind, String confirmedBy) {
+        assertThat(decideAccepted(fencedBy(kind), joinRequest("boot-b", INCARNATION_2, false)).events())
                 .singleElement()
                 .isInstanceOfSatisfying(
                         ServerEvent.FencingProofVoided.class,
@@ -122,37 +122,37 @@ class ServerFencingProofTest {
      * A message from the server shows that it is powered on, but its lease has expired nonetheless.
      */
     @Test
-    void joinRequestDoesNotVoidProofByLeaseExpiry() {
-        assertThat(decide(FENCED, join("boot-b", I2, false)))
+    void joinRequestDoesNotVoidLeaseExpiryProof() {
+        assertThat(decide(FENCED, joinRequest("boot-b", INCARNATION_2, false)))
                 .isEqualTo(
                         new Accepted<>(
                                 List.of(),
-                                List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+                                List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
     }
 
     @Test
     void ignoresConfirmationFromFenceAgentThatAlreadyFailed() {
-        var failed =
+        var afterAgentFailure =
                 applyServerEvents(
                         FENCING,
                         decideAccepted(
                                         FENCING,
                                         new ServerInput.FenceAgentFinished(
-                                                I2, false, "agent error"))
+                                                INCARNATION_2, false, "agent error"))
                                 .events());
 
-        assertThat(decide(failed, AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
+        assertThat(decide(afterAgentFailure, AGENT_CONFIRMED_OFF)).isInstanceOf(Ignored.class);
         assertThat(decideAccepted(FENCING, AGENT_CONFIRMED_OFF).events())
                 .containsExactly(
                         new ServerEvent.FencingProved(
-                                AT, I2, new FencingProof(FencingProof.Kind.AGENT, "off", AT)));
+                                NOW, INCARNATION_2, new FencingProof(FencingProof.Kind.AGENT, "off", NOW)));
     }
 
     @ParameterizedTest
     @CsvSource({"boot-b,CLEANED", "boot-c,REBOOTED"})
     void rejoinAfterCleanupProvesFencingOfPreviousIncarnation(
             String bootId, FencingProof.Kind kind) {
-        var decision = decideAccepted(LIVE, join(bootId, I2, true));
+        var decision = decideAccepted(LIVE, joinRequest(bootId, INCARNATION_2, true));
 
         assertThat(decision.events())
                 .filteredOn(ServerEvent.FencingProved.class::isInstance)
@@ -167,49 +167,49 @@ class ServerFencingProofTest {
                 .isInstanceOfSatisfying(
                         VmInput.FenceProved.class,
                         proved -> {
-                            assertThat(proved.incarnation()).isEqualTo(I2);
+                            assertThat(proved.incarnation()).isEqualTo(INCARNATION_2);
                             assertThat(proved.proof().kind()).isEqualTo(kind);
                         });
     }
 
     @Nested
     class StatusReports {
-        private final ServerInput.ComponentsReported report =
-                new ServerInput.ComponentsReported(I2, List.of(NO_CARRIER));
+        private final ServerInput.ComponentsReported componentsReport =
+                new ServerInput.ComponentsReported(INCARNATION_2, List.of(NO_CARRIER));
 
         @Test
         void storesComponentsOnlyWhenChanged() {
-            var decision = decideAccepted(LIVE, report);
+            var decision = decideAccepted(LIVE, componentsReport);
 
             assertThat(decision.events())
-                    .containsExactly(new ServerEvent.ComponentsChanged(AT, List.of(NO_CARRIER)));
-            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), report)).isTrue();
+                    .containsExactly(new ServerEvent.ComponentsChanged(NOW, List.of(NO_CARRIER)));
+            assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), componentsReport)).isTrue();
         }
 
         @Test
         void storesMissingPrerequisitesOnlyWhenChanged() {
             var prerequisitesReport =
                     new ServerInput.MissingPrerequisitesReported(
-                            I2, Map.of(WEB, "no bridge 'br7'"));
+                            INCARNATION_2, Map.of(WEB, "no bridge 'br7'"));
             var decision = decideAccepted(LIVE, prerequisitesReport);
 
             assertThat(decision.events())
                     .containsExactly(
                             new ServerEvent.MissingPrerequisitesChanged(
-                                    AT, prerequisitesReport.missingPrerequisites()));
+                                    NOW, prerequisitesReport.missingPrerequisites()));
             assertThat(isIgnored(applyServerEvents(LIVE, decision.events()), prerequisitesReport))
                     .isTrue();
             assertThat(
                             isIgnored(
                                     LIVE,
                                     new ServerInput.MissingPrerequisitesReported(
-                                            I1, prerequisitesReport.missingPrerequisites())))
+                                            INCARNATION_1, prerequisitesReport.missingPrerequisites())))
                     .isTrue();
         }
 
         @Test
         void ignoresReportFromAnotherIncarnation() {
-            assertThat(isIgnored(LIVE, new ServerInput.ComponentsReported(I1, report.components())))
+            assertThat(isIgnored(LIVE, new ServerInput.ComponentsReported(INCARNATION_1, componentsReport.components())))
                     .isTrue();
         }
 
@@ -221,24 +221,24 @@ class ServerFencingProofTest {
     @Nested
     class OnJoin {
         @Test
-        void recordsQemuOnAdmission() {
-            assertThat(decideAccepted(LIVE, joinWithQemu(true, OTHER_QEMU)).events())
-                    .contains(new ServerEvent.QemuReported(AT, OTHER_QEMU));
+        void recordsQemuInfoOnAdmission() {
+            assertThat(decideAccepted(LIVE, joinWithQemu(true, OLDER_QEMU)).events())
+                    .contains(new ServerEvent.QemuReported(NOW, OLDER_QEMU));
         }
 
         @Test
-        void recordsQemuAgainOnlyWhenChanged() {
-            assertThat(decideAccepted(LIVE, joinWithQemu(false, OTHER_QEMU)).events())
-                    .containsExactly(new ServerEvent.QemuReported(AT, OTHER_QEMU));
+        void recordsQemuInfoAgainOnlyWhenChanged() {
+            assertThat(decideAccepted(LIVE, joinWithQemu(false, OLDER_QEMU)).events())
+                    .containsExactly(new ServerEvent.QemuReported(NOW, OLDER_QEMU));
             assertThat(decideAccepted(LIVE, joinWithQemu(false, QEMU)).events()).isEmpty();
         }
 
         @Test
         void resendsReservationsSortedByVmName() {
-            var reservation = new Reservation(E7, MEMORY_MIB);
+            var reservation = new Reservation(EPOCH_7, MEMORY_MIB);
             var names = List.of(new VmName("a"), new VmName("b"), new VmName("c"), new VmName("d"));
-            var live =
-                    ServerStateMachineTest.live(
+            var liveServer =
+                    ServerStateMachineTest.liveServerWith(
                             Map.of(
                                     names.get(3),
                                     reservation,
@@ -249,7 +249,7 @@ class ServerFencingProofTest {
                                     names.get(2),
                                     reservation));
 
-            assertThat(decideAccepted(live, join("boot-b", I2, false)).actions())
+            assertThat(decideAccepted(liveServer, joinRequest("boot-b", INCARNATION_2, false)).actions())
                     .filteredOn(ServerAction.NotifyVm.class::isInstance)
                     .extracting(action -> ((ServerAction.NotifyVm) action).vm())
                     .containsExactlyElementsOf(names);
@@ -258,9 +258,9 @@ class ServerFencingProofTest {
 
     @Test
     void allMemoryCanBeReserved() {
-        var emptyServer = ServerStateMachineTest.live(Map.of());
+        var emptyServer = ServerStateMachineTest.liveServerWith(Map.of());
 
-        assertThat(decideAccepted(emptyServer, new ServerInput.Reserve(WEB, E7, 4096)).events())
-                .containsExactly(new ServerEvent.MemoryReserved(AT, WEB, E7, 4096));
+        assertThat(decideAccepted(emptyServer, new ServerInput.Reserve(WEB, EPOCH_7, 4096)).events())
+                .containsExactly(new ServerEvent.MemoryReserved(NOW, WEB, EPOCH_7, 4096));
     }
 }

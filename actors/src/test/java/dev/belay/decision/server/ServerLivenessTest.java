@@ -33,11 +33,11 @@ class ServerLivenessTest {
 
         static Timeline ofHealthyServer() {
             return new Timeline()
-                    .heartbeats(0, true)
+                    .setHeartbeats(0, true)
                     .probe(0, ConnectResult.ANSWERED, ConnectResult.SILENT);
         }
 
-        Timeline heartbeats(long at, boolean hasHeartbeats) {
+        Timeline setHeartbeats(long at, boolean hasHeartbeats) {
             liveness = liveness.withHeartbeatStatus(hasHeartbeats, moment(at));
             return this;
         }
@@ -112,7 +112,7 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
                                     1000, 1800, ConnectResult.REFUSED, ConnectResult.REFUSED)
-                            .heartbeats(1800, false);
+                            .setHeartbeats(1800, false);
             assertThat(timeline.verdictWithoutVmsAt(1800)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictWithoutVmsAt(3501)).isEqualTo(Verdict.Lost.class);
         }
@@ -121,7 +121,7 @@ class ServerLivenessTest {
         void serverThatWasNeverUpGetsStartupGracePeriod() {
             var timeline =
                     new Timeline()
-                            .heartbeats(0, false)
+                            .setHeartbeats(0, false)
                             .probeRepeatedly(
                                     0, 15_000, ConnectResult.REFUSED, ConnectResult.REFUSED);
             assertThat(timeline.verdictAt(15_000)).isEqualTo(Verdict.Wait.class);
@@ -137,7 +137,7 @@ class ServerLivenessTest {
                 var timeline =
                         Timeline.ofHealthyServer()
                                 .probeRepeatedly(1000, 4000, ConnectResult.REFUSED, replicaResult)
-                                .heartbeats(1800, false);
+                                .setHeartbeats(1800, false);
                 assertThat(timeline.verdictAt(3500)).isEqualTo(Verdict.Wait.class);
                 assertThat(timeline.verdictAt(3501)).isEqualTo(Verdict.Lost.class);
             }
@@ -146,12 +146,12 @@ class ServerLivenessTest {
         @Test
         void absenceTimeoutDoesNotShortenRestartGracePeriod() {
             var longRestartTimeouts =
-                    new Timeouts(TIMEOUTS.silent(), Duration.ofSeconds(60), TIMEOUTS.absent());
+                    new Timeouts(TIMEOUTS.silenceTimeout(), Duration.ofSeconds(60), TIMEOUTS.absenceTimeout());
             var timeline =
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
                                     1000, 61_000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
-                            .heartbeats(1800, false);
+                            .setHeartbeats(1800, false);
             assertThat(
                             timeline.liveness.evaluate(
                                     Duration.ofMillis(61_000), true, longRestartTimeouts))
@@ -168,7 +168,7 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
                                     1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
-                            .heartbeats(1800, false)
+                            .setHeartbeats(1800, false)
                             .probeRepeatedly(
                                     2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
             // The timeout covers the time that two nodes may need to reconnect after a long
@@ -177,7 +177,7 @@ class ServerLivenessTest {
             assertThat(timeline.verdictAt(152_101)).isEqualTo(Verdict.Lost.class);
             assertThat(timeline.evidence())
                     .contains("node process on alpha responds but has not joined the cluster");
-            assertThat(timeline.heartbeats(152_200, true).verdictAt(152_200))
+            assertThat(timeline.setHeartbeats(152_200, true).verdictAt(152_200))
                     .isEqualTo(Verdict.Healthy.class);
         }
 
@@ -187,7 +187,7 @@ class ServerLivenessTest {
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(
                                     1000, 2000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
-                            .heartbeats(1800, false)
+                            .setHeartbeats(1800, false)
                             .probe(2100, ConnectResult.ANSWERED, ConnectResult.SILENT)
                             .probe(2600, ConnectResult.SILENT, ConnectResult.SILENT);
             assertThat(timeline.verdictAt(5100)).isEqualTo(Verdict.Wait.class);
@@ -196,7 +196,7 @@ class ServerLivenessTest {
 
         @Test
         void crashLoopingProcessIsEventuallyLost() {
-            var timeline = Timeline.ofHealthyServer().heartbeats(1000, false);
+            var timeline = Timeline.ofHealthyServer().setHeartbeats(1000, false);
             for (long at = 1000; at < 16_000; at += 1000) {
                 timeline.probe(at, ConnectResult.ANSWERED, ConnectResult.SILENT);
                 timeline.probe(at + 500, ConnectResult.REFUSED, ConnectResult.ANSWERED);
@@ -213,7 +213,7 @@ class ServerLivenessTest {
         void processThatRestartsToRejoinGetsGracePeriod() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .heartbeats(1000, false)
+                            .setHeartbeats(1000, false)
                             .probeRepeatedly(
                                     1000, 40_000, ConnectResult.ANSWERED, ConnectResult.SILENT)
                             .probe(40_100, ConnectResult.SILENT, ConnectResult.SILENT);
@@ -225,7 +225,7 @@ class ServerLivenessTest {
 
         @Test
         void processThatKeepsRestartingToRejoinIsEventuallyLost() {
-            var timeline = Timeline.ofHealthyServer().heartbeats(1000, false);
+            var timeline = Timeline.ofHealthyServer().setHeartbeats(1000, false);
             for (long at = 1000; at < 200_000; at += 40_000) {
                 timeline.probeRepeatedly(
                         at, at + 39_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
@@ -239,7 +239,7 @@ class ServerLivenessTest {
         void successfulProbeResetsGracePeriod() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .heartbeats(1000, false)
+                            .setHeartbeats(1000, false)
                             .probeRepeatedly(
                                     1000, 3000, ConnectResult.REFUSED, ConnectResult.ANSWERED)
                             .probe(3100, ConnectResult.ANSWERED, ConnectResult.SILENT)
@@ -257,7 +257,7 @@ class ServerLivenessTest {
             var timeline =
                     Timeline.ofHealthyServer()
                             .probeRepeatedly(1000, 3000, ConnectResult.SILENT, ConnectResult.SILENT)
-                            .heartbeats(1800, false);
+                            .setHeartbeats(1800, false);
             assertThat(timeline.verdictAt(2100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(2101)).isEqualTo(Verdict.Lost.class);
             assertThat(timeline.evidence())
@@ -267,10 +267,10 @@ class ServerLivenessTest {
         }
 
         @Test
-        void respondingProcessIsNotLostDespiteMissingHeartbeats() {
+        void waitsForProcessThatRespondsWithoutHeartbeats() {
             var timeline =
                     Timeline.ofHealthyServer()
-                            .heartbeats(1000, false)
+                            .setHeartbeats(1000, false)
                             .probeRepeatedly(
                                     1000, 9000, ConnectResult.ANSWERED, ConnectResult.SILENT);
             assertThat(timeline.verdictAt(9000)).isEqualTo(Verdict.Wait.class);
@@ -281,16 +281,16 @@ class ServerLivenessTest {
         void serverKnownToHaveBeenUpGetsNoStartupGracePeriod() {
             var timeline =
                     new Timeline()
-                            .heartbeats(0, false)
+                            .setHeartbeats(0, false)
                             .probeRepeatedly(0, 3000, ConnectResult.SILENT, ConnectResult.SILENT);
             assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Wait.class);
-            timeline.liveness = timeline.liveness.withEverUp();
+            timeline.liveness = timeline.liveness.markedAsSeenUp();
             assertThat(timeline.verdictAt(3000)).isEqualTo(Verdict.Lost.class);
         }
 
         @Test
         void serverThatWasNeverUpGetsStartupGracePeriod() {
-            var timeline = new Timeline().heartbeats(0, false);
+            var timeline = new Timeline().setHeartbeats(0, false);
             assertThat(timeline.verdictAt(15_000)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(15_001)).isEqualTo(Verdict.Lost.class);
         }
@@ -298,7 +298,7 @@ class ServerLivenessTest {
 
     @Test
     void evidenceBeforeFirstProbeMentionsOnlyMembership() {
-        assertThat(new Timeline().heartbeats(1000, false).evidence())
+        assertThat(new Timeline().setHeartbeats(1000, false).evidence())
                 .containsExactly("alpha is not in the cluster");
     }
 
@@ -306,7 +306,7 @@ class ServerLivenessTest {
     void earlierAbsenceDoesNotCountAgainstReturningServer() {
         var timeline =
                 Timeline.ofHealthyServer()
-                        .heartbeats(1000, false)
+                        .setHeartbeats(1000, false)
                         .probeRepeatedly(1000, 60_000, ConnectResult.SILENT, ConnectResult.SILENT);
         assertThat(timeline.verdictAt(60_000)).isEqualTo(Verdict.Lost.class);
         timeline.probe(60_100, ConnectResult.ANSWERED, ConnectResult.SILENT);
@@ -347,7 +347,7 @@ class ServerLivenessTest {
             ConnectResult nodeResult,
             ConnectResult replicaResult) {
         var timeline = wasUp ? Timeline.ofHealthyServer() : new Timeline();
-        timeline.heartbeats(1000, hasHeartbeats).probe(1000, nodeResult, replicaResult);
+        timeline.setHeartbeats(1000, hasHeartbeats).probe(1000, nodeResult, replicaResult);
         assertThat(timeline.verdictAt(1000)).isNotEqualTo(Verdict.Lost.class);
         long end = nodeResult == ConnectResult.ANSWERED ? 151_001 : 16_001;
         timeline.probe(end, nodeResult, replicaResult);

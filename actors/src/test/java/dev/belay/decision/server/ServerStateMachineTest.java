@@ -1,12 +1,12 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -43,18 +43,18 @@ import org.junit.jupiter.api.Test;
  */
 public class ServerStateMachineTest {
     public static final Server SERVER =
-            new Server(ALPHA, I2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+            new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
     static final ServerAction AWAIT_LEASE_EXPIRY =
             new ServerAction.AwaitLeaseExpiry(
-                    I2,
-                    ServerAction.AwaitLeaseExpiry.FENCED,
+                    INCARNATION_2,
+                    ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                     Optional.of(Samples.LEASE_TERMS.expiryWait()));
-    public static final Live LIVE = live(Map.of(WEB, new Reservation(E7, MEMORY_MIB)));
+    public static final Live LIVE = liveServerWith(Map.of(WEB, new Reservation(EPOCH_7, MEMORY_MIB)));
     public static final Fencing FENCING =
             new Fencing(SERVER, List.of(WEB), List.of(), Optional.empty(), FailureHistory.NONE);
-    public static final Fenced FENCED = new Fenced(SERVER, Samples.PROOF, FailureHistory.NONE);
+    public static final Fenced FENCED = new Fenced(SERVER, Samples.LEASE_EXPIRY_PROOF, FailureHistory.NONE);
 
-    public static Live live(Map<VmName, Reservation> reservations) {
+    public static Live liveServerWith(Map<VmName, Reservation> reservations) {
         return new Live(
                 SERVER,
                 reservations,
@@ -67,7 +67,7 @@ public class ServerStateMachineTest {
 
     private static Decision<ServerEvent, ServerAction> decide(
             ServerState state, ServerInput input) {
-        return ServerStateMachine.decide(ALPHA, state, AT, input);
+        return ServerStateMachine.decide(ALPHA, state, NOW, input);
     }
 
     private static Accepted<ServerEvent, ServerAction> accepted(
@@ -75,11 +75,11 @@ public class ServerStateMachineTest {
         return new Accepted<>(events, actions);
     }
 
-    static ServerInput.Join join(String bootId, Incarnation incarnation, boolean isCleanedUp) {
-        return join(bootId, incarnation, isCleanedUp, Samples.LEASE_TERMS);
+    static ServerInput.Join joinRequest(String bootId, Incarnation incarnation, boolean isCleanedUp) {
+        return joinRequest(bootId, incarnation, isCleanedUp, Samples.LEASE_TERMS);
     }
 
-    private static ServerInput.Join join(
+    private static ServerInput.Join joinRequest(
             String bootId, Incarnation incarnation, boolean isCleanedUp, LeaseTerms terms) {
         return new ServerInput.Join(
                 bootId, 4096, incarnation, isCleanedUp, terms, Optional.empty());
@@ -90,11 +90,11 @@ public class ServerStateMachineTest {
     }
 
     private static ServerInput.Lost lostInput(
-            Incarnation incarnation, int vanishedServers, int totalServers) {
+            Incarnation incarnation, int unreachableServers, int totalServers) {
         return new ServerInput.Lost(
                 incarnation,
                 List.of(),
-                vanishedServers,
+                unreachableServers,
                 totalServers,
                 true,
                 false,
@@ -108,18 +108,18 @@ public class ServerStateMachineTest {
 
     @Test
     void newServerMustCleanUpBeforeAdmission() {
-        assertThat(decide(new Unknown(), join("boot-b", Incarnation.NONE, false)))
+        assertThat(decide(new Unknown(), joinRequest("boot-b", Incarnation.NONE, false)))
                 .isEqualTo(
                         accepted(
                                 List.of(),
                                 List.of(
                                         new ServerAction.RequestCleanup(
                                                 ALPHA, Incarnation.NONE, true))));
-        assertThat(decide(new Unknown(), join("boot-b", Incarnation.NONE, true)))
+        assertThat(decide(new Unknown(), joinRequest("boot-b", Incarnation.NONE, true)))
                 .isEqualTo(
                         accepted(
-                                List.of(new ServerEvent.ServerAdmitted(AT, server(I1, "boot-b"))),
-                                List.of(new ServerAction.NotifyAdmitted(server(I1, "boot-b")))));
+                                List.of(new ServerEvent.ServerAdmitted(NOW, server(INCARNATION_1, "boot-b"))),
+                                List.of(new ServerAction.NotifyAdmitted(server(INCARNATION_1, "boot-b")))));
     }
 
     @Nested
@@ -127,24 +127,24 @@ public class ServerStateMachineTest {
         private static final Fenced FENCED_BY_AGENT =
                 new Fenced(
                         SERVER,
-                        new FencingProof(FencingProof.Kind.AGENT, "off", AT),
+                        new FencingProof(FencingProof.Kind.AGENT, "off", NOW),
                         FailureHistory.NONE);
 
         private final ServerState stateWithVoidedProof =
                 Samples.applyServerEvents(
                         FENCED_BY_AGENT,
                         ((Accepted<ServerEvent, ServerAction>)
-                                        decide(FENCED_BY_AGENT, join("boot-b", I2, false)))
+                                        decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, false)))
                                 .events());
 
         @Test
         void joinRequestVoidsProofAndStartsWaitForLeaseExpiry() {
             assertThat(
                             ((Accepted<ServerEvent, ServerAction>)
-                                            decide(FENCED_BY_AGENT, join("boot-b", I2, false)))
+                                            decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, false)))
                                     .actions())
                     .containsExactly(
-                            AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, I2, true));
+                            AWAIT_LEASE_EXPIRY, new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true));
             assertThat(stateWithVoidedProof).isInstanceOf(Fencing.class);
             assertThat(ServerStateMachine.pendingActions(stateWithVoidedProof))
                     .as("the fence agent is not called again")
@@ -152,7 +152,7 @@ public class ServerStateMachineTest {
             assertThat(
                             decide(
                                     stateWithVoidedProof,
-                                    new ServerInput.QueryIncarnationStatus(WEB, I2)))
+                                    new ServerInput.QueryIncarnationStatus(WEB, INCARNATION_2)))
                     .as("reply to a VM that has not restarted elsewhere yet")
                     .isEqualTo(
                             accepted(
@@ -161,7 +161,7 @@ public class ServerStateMachineTest {
                                             notifyVm(
                                                     new VmInput.ServerLost(
                                                             ALPHA,
-                                                            I2,
+                                                            INCARNATION_2,
                                                             ((Fencing) stateWithVoidedProof)
                                                                     .evidence())))));
         }
@@ -171,15 +171,15 @@ public class ServerStateMachineTest {
             assertThat(
                             decide(
                                     stateWithVoidedProof,
-                                    new ServerInput.FenceAgentFinished(I2, true, "off")))
+                                    new ServerInput.FenceAgentFinished(INCARNATION_2, true, "off")))
                     .isInstanceOf(Ignored.class);
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
                             decide(
                                     stateWithVoidedProof,
                                     new ServerInput.LeaseExpired(
-                                            I2,
-                                            ServerAction.AwaitLeaseExpiry.FENCED,
+                                            INCARNATION_2,
+                                            ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                                             "lease expired",
                                             Optional.empty()));
             assertThat(Samples.applyServerEvents(stateWithVoidedProof, decision.events()))
@@ -189,14 +189,14 @@ public class ServerStateMachineTest {
         /** A reboot or a confirmed cleanup also proves that the old incarnation runs nothing. */
         @Test
         void rejoinAfterRebootOrCleanupDoesNotVoidProof() {
-            assertThat(decide(FENCED_BY_AGENT, join("boot-c", I2, false)))
+            assertThat(decide(FENCED_BY_AGENT, joinRequest("boot-c", INCARNATION_2, false)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
-                            decide(FENCED_BY_AGENT, join("boot-b", I2, true));
+                            decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, true));
             assertThat(Samples.applyServerEvents(FENCED_BY_AGENT, decision.events()))
                     .isInstanceOf(Live.class);
         }
@@ -206,36 +206,36 @@ public class ServerStateMachineTest {
     class WhenLive {
         @Test
         void processRestartKeepsIncarnationAndResendsReservations() {
-            assertThat(decide(LIVE, join("boot-b", I2, false)))
+            assertThat(decide(LIVE, joinRequest("boot-b", INCARNATION_2, false)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
                                     List.of(
                                             new ServerAction.NotifyAdmitted(SERVER),
-                                            notifyVm(new VmInput.Reserved(ALPHA, I2, E7)))));
+                                            notifyVm(new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)))));
         }
 
         @Test
         void incarnationIsNeverReusedAfterCleanup() {
             var decision =
-                    (Accepted<ServerEvent, ServerAction>) decide(LIVE, join("boot-b", I2, true));
+                    (Accepted<ServerEvent, ServerAction>) decide(LIVE, joinRequest("boot-b", INCARNATION_2, true));
 
             assertThat(decision.actions())
-                    .contains(new ServerAction.NotifyAdmitted(server(I3, "boot-b")))
+                    .contains(new ServerAction.NotifyAdmitted(server(INCARNATION_3, "boot-b")))
                     .doesNotContain(new ServerAction.NotifyAdmitted(SERVER));
             assertThat(decision.events())
                     .hasSize(3)
                     .first()
-                    .isInstanceOf(ServerEvent.ServerFenced.class);
+                    .isInstanceOf(ServerEvent.FencingBegan.class);
         }
 
         @Test
         void newBootIdAloneDoesNotProveFencing() {
-            assertThat(decide(LIVE, join("boot-c", I1, false)))
+            assertThat(decide(LIVE, joinRequest("boot-c", INCARNATION_1, false)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, false))));
         }
 
         /**
@@ -244,12 +244,12 @@ public class ServerStateMachineTest {
          */
         @Test
         void joinWithSameIncarnationFromAnotherBootRequiresCleanup() {
-            assertThat(SERVER.admits("boot-c", Samples.LEASE_TERMS)).isFalse();
-            assertThat(decide(LIVE, join("boot-c", I2, false)))
+            assertThat(SERVER.matchesJoin("boot-c", Samples.LEASE_TERMS)).isFalse();
+            assertThat(decide(LIVE, joinRequest("boot-c", INCARNATION_2, false)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
         }
 
         /**
@@ -258,88 +258,88 @@ public class ServerStateMachineTest {
          */
         @Test
         void admitsRebootedServerThatMissedItsPreviousAdmission() {
-            IncarnationState nodeState = new IncarnationState.Joining(I1, true);
-            assertThat(decide(LIVE, join("boot-c", I1, true)))
+            IncarnationState nodeState = new IncarnationState.Joining(INCARNATION_1, true);
+            assertThat(decide(LIVE, joinRequest("boot-c", INCARNATION_1, true)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, false))));
             nodeState =
                     IncarnationStateMachine.decide(
-                                    nodeState, new IncarnationInput.CleanUp(I2, false))
+                                    nodeState, new IncarnationInput.CleanUp(INCARNATION_2, false))
                             .state();
             var afterCleanup =
                     IncarnationStateMachine.decide(
                             nodeState, new IncarnationInput.CleanupCompleted());
-            assertThat(afterCleanup.commands()).contains(new IncarnationCommand.Join(I2, true));
+            assertThat(afterCleanup.commands()).contains(new IncarnationCommand.Join(INCARNATION_2, true));
 
-            assertThat(decide(LIVE, join("boot-c", I2, true)))
+            assertThat(decide(LIVE, joinRequest("boot-c", INCARNATION_2, true)))
                     .isInstanceOfSatisfying(
                             Accepted.class,
                             admitted ->
                                     assertThat(admitted.actions())
                                             .contains(
                                                     new ServerAction.NotifyAdmitted(
-                                                            server(I3, "boot-c"))));
+                                                            server(INCARNATION_3, "boot-c"))));
         }
 
         @Test
         void delayedJoinRequestFromEarlierBootDoesNotFenceServer() {
-            assertThat(decide(LIVE, join("boot-a", I1, true)))
+            assertThat(decide(LIVE, joinRequest("boot-a", INCARNATION_1, true)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, false))));
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, false))));
         }
 
         @Test
         void fencesLostServerAndAwaitsLeaseExpiry() {
-            assertThat(decide(LIVE, lostInput(I2, 1, 2)))
+            assertThat(decide(LIVE, lostInput(INCARNATION_2, 1, 2)))
                     .isEqualTo(
                             accepted(
                                     List.of(
-                                            new ServerEvent.ServerFenced(AT, ALPHA, I2, List.of()),
-                                            new ServerEvent.FailureCounted(AT, 1)),
+                                            new ServerEvent.FencingBegan(NOW, ALPHA, INCARNATION_2, List.of()),
+                                            new ServerEvent.FailureCounted(NOW, 1)),
                                     List.of(
                                             AWAIT_LEASE_EXPIRY,
-                                            new ServerAction.CallFenceAgent(ALPHA, I2),
-                                            notifyVm(new VmInput.ServerLost(ALPHA, I2, List.of())),
+                                            new ServerAction.CallFenceAgent(ALPHA, INCARNATION_2),
+                                            notifyVm(new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of())),
                                             new ServerAction.ScheduleFailureExpiry(1))));
         }
 
         @Test
-        void fencesWhenSingleServerOrAtMostHalfOfServersAreLost() {
-            for (var lost : List.of(lostInput(I2, 1, 1), lostInput(I2, 2, 4))) {
+        void fencesWhenSoleServerOrHalfOfServersAreLost() {
+            for (var lost : List.of(lostInput(INCARNATION_2, 1, 1), lostInput(INCARNATION_2, 2, 4))) {
                 assertThat(((Accepted<ServerEvent, ServerAction>) decide(LIVE, lost)).events())
                         .first()
-                        .isInstanceOf(ServerEvent.ServerFenced.class);
+                        .isInstanceOf(ServerEvent.FencingBegan.class);
             }
         }
 
         @Test
         void suspendsFencingWhenMostServersAreLost() {
             for (var lost :
-                    List.of(lostInput(I2, 2, 2), lostInput(I2, 2, 3), lostInput(I2, 3, 5))) {
+                    List.of(lostInput(INCARNATION_2, 2, 2), lostInput(INCARNATION_2, 2, 3), lostInput(INCARNATION_2, 3, 5))) {
                 assertThat(decide(LIVE, lost))
                         .isEqualTo(
                                 accepted(
                                         List.of(
                                                 new ServerEvent.FencingSuspended(
-                                                        AT,
-                                                        lost.vanishedServers(),
-                                                        lost.totalServers())),
+                                                        NOW,
+                                                        lost.unreachableServerCount(),
+                                                        lost.totalServerCount())),
                                         List.of()));
             }
         }
 
         @Test
         void ignoresLossOfEarlierIncarnation() {
-            assertThat(decide(LIVE, lostInput(I1, 1, 2))).isInstanceOf(Ignored.class);
+            assertThat(decide(LIVE, lostInput(INCARNATION_1, 1, 2))).isInstanceOf(Ignored.class);
         }
 
         @Test
         void refusesReservationLargerThanFreeMemory() {
-            assertThat(decide(LIVE, new ServerInput.Reserve(Samples.spec(WEB).name(), E7, 5000)))
+            assertThat(decide(LIVE, new ServerInput.Reserve(Samples.spec(WEB).name(), EPOCH_7, 5000)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
@@ -347,29 +347,29 @@ public class ServerStateMachineTest {
                                             notifyVm(
                                                     new VmInput.ReservationRefused(
                                                             ALPHA,
-                                                            E7,
+                                                            EPOCH_7,
                                                             "only 4096 MiB of 4096 MiB free, 5000 MiB needed")))));
         }
 
         @Test
         void lateReservationDoesNotReplaceNewerReservation() {
-            assertThat(decide(LIVE, new ServerInput.Reserve(WEB, E6, 2048)))
+            assertThat(decide(LIVE, new ServerInput.Reserve(WEB, EPOCH_6, 2048)))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
         void lateReleaseKeepsNewerReservation() {
-            assertThat(decide(LIVE, new ServerInput.Release(WEB, E6))).isInstanceOf(Ignored.class);
-            assertThat(decide(LIVE, new ServerInput.Release(WEB, E7)))
+            assertThat(decide(LIVE, new ServerInput.Release(WEB, EPOCH_6))).isInstanceOf(Ignored.class);
+            assertThat(decide(LIVE, new ServerInput.Release(WEB, EPOCH_7)))
                     .isEqualTo(
-                            accepted(List.of(new ServerEvent.MemoryReleased(AT, WEB)), List.of()));
+                            accepted(List.of(new ServerEvent.MemoryReleased(NOW, WEB)), List.of()));
         }
 
         @Test
         void queryAboutEarlierIncarnationReturnsFencingProof() {
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
-                            decide(LIVE, new ServerInput.QueryIncarnationStatus(WEB, I1));
+                            decide(LIVE, new ServerInput.QueryIncarnationStatus(WEB, INCARNATION_1));
 
             assertThat(decision.events()).isEmpty();
             assertThat(decision.actions())
@@ -392,7 +392,7 @@ public class ServerStateMachineTest {
         private static final LeaseTerms SHORTER_LEASE_TERMS =
                 new LeaseTerms(
                         Duration.ofSeconds(1),
-                        Samples.LEASE_TERMS.renewal(),
+                        Samples.LEASE_TERMS.renewalInterval(),
                         Samples.LEASE_TERMS.margin());
 
         private ServerState state = LIVE;
@@ -409,7 +409,7 @@ public class ServerStateMachineTest {
             var wait =
                     new ServerAction.AwaitLeaseExpiry(
                             incarnation,
-                            ServerAction.AwaitLeaseExpiry.FENCED,
+                            ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                             Optional.of(terms.expiryWait()));
             assertThat(actions).contains(wait);
             assertThat(ServerStateMachine.pendingActions(state)).contains(wait);
@@ -417,50 +417,50 @@ public class ServerStateMachineTest {
 
         @Test
         void usesTermsFromAdmission() {
-            submit(join("boot-b", I2, true, LONGER_LEASE_TERMS));
+            submit(joinRequest("boot-b", INCARNATION_2, true, LONGER_LEASE_TERMS));
 
-            assertLeaseWaitUses(I3, LONGER_LEASE_TERMS);
+            assertLeaseWaitUses(INCARNATION_3, LONGER_LEASE_TERMS);
         }
 
         @Test
         void recordsLongerTermsOfRestartedProcess() {
-            submit(join("boot-b", I2, false, LONGER_LEASE_TERMS));
+            submit(joinRequest("boot-b", INCARNATION_2, false, LONGER_LEASE_TERMS));
 
             assertThat(actions)
                     .first()
-                    .isEqualTo(new ServerAction.NotifyAdmitted(SERVER.with(LONGER_LEASE_TERMS)));
-            assertLeaseWaitUses(I2, LONGER_LEASE_TERMS);
+                    .isEqualTo(new ServerAction.NotifyAdmitted(SERVER.withLeaseTerms(LONGER_LEASE_TERMS)));
+            assertLeaseWaitUses(INCARNATION_2, LONGER_LEASE_TERMS);
         }
 
         @Test
         void keepsLongerTermsWhenProcessRestartsWithShorterTerms() {
-            submit(join("boot-b", I2, false, SHORTER_LEASE_TERMS));
+            submit(joinRequest("boot-b", INCARNATION_2, false, SHORTER_LEASE_TERMS));
 
-            assertLeaseWaitUses(I2, Samples.LEASE_TERMS);
+            assertLeaseWaitUses(INCARNATION_2, Samples.LEASE_TERMS);
         }
 
         @Test
         void admissionIsInvalidForProcessWithLongerTerms() {
-            assertThat(SERVER.admits("boot-b", Samples.LEASE_TERMS)).isTrue();
-            assertThat(SERVER.admits("boot-b", SHORTER_LEASE_TERMS)).isTrue();
-            assertThat(SERVER.admits("boot-b", LONGER_LEASE_TERMS)).isFalse();
+            assertThat(SERVER.matchesJoin("boot-b", Samples.LEASE_TERMS)).isTrue();
+            assertThat(SERVER.matchesJoin("boot-b", SHORTER_LEASE_TERMS)).isTrue();
+            assertThat(SERVER.matchesJoin("boot-b", LONGER_LEASE_TERMS)).isFalse();
         }
 
         @Test
         void leavesDurationUnsetWhenNoTermsAreRecorded() {
-            state = LIVE.with(new Server(ALPHA, I2, "boot-b", 4096, Optional.empty()));
-            submit(lostInput(I2, 1, 2));
+            state = LIVE.withServer(new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.empty()));
+            submit(lostInput(INCARNATION_2, 1, 2));
 
             assertThat(actions)
                     .contains(
                             new ServerAction.AwaitLeaseExpiry(
-                                    I2, ServerAction.AwaitLeaseExpiry.FENCED, Optional.empty()));
+                                    INCARNATION_2, ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID, Optional.empty()));
         }
 
         @Test
         void recordsMissingTermsOnNextJoin() {
-            state = LIVE.with(new Server(ALPHA, I2, "boot-b", 4096, Optional.empty()));
-            submit(join("boot-b", I2, false));
+            state = LIVE.withServer(new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.empty()));
+            submit(joinRequest("boot-b", INCARNATION_2, false));
 
             assertThat(state).isEqualTo(LIVE);
         }
@@ -470,20 +470,20 @@ public class ServerStateMachineTest {
     class WhenFencing {
         @Test
         void leaseExpiryIsFencingProof() {
-            var proof = new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT);
+            var proof = new FencingProof(FencingProof.Kind.LEASE, "lease expired", NOW);
 
             assertThat(
                             decide(
                                     FENCING,
                                     new ServerInput.LeaseExpired(
-                                            I2,
-                                            ServerAction.AwaitLeaseExpiry.FENCED,
+                                            INCARNATION_2,
+                                            ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                                             "lease expired",
                                             Optional.empty())))
                     .isEqualTo(
                             accepted(
-                                    List.of(new ServerEvent.FencingProved(AT, I2, proof)),
-                                    List.of(notifyVm(new VmInput.FenceProved(ALPHA, I2, proof)))));
+                                    List.of(new ServerEvent.FencingProved(NOW, INCARNATION_2, proof)),
+                                    List.of(notifyVm(new VmInput.FenceProved(ALPHA, INCARNATION_2, proof)))));
         }
 
         @Test
@@ -492,12 +492,12 @@ public class ServerStateMachineTest {
                             decide(
                                     FENCING,
                                     new ServerInput.LeaseExpired(
-                                            I1,
-                                            ServerAction.AwaitLeaseExpiry.FENCED,
+                                            INCARNATION_1,
+                                            ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID,
                                             "lease expired",
                                             Optional.empty())))
                     .isInstanceOf(Ignored.class);
-            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(I1, true, "off")))
+            assertThat(decide(FENCING, new ServerInput.FenceAgentFinished(INCARNATION_1, true, "off")))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -506,38 +506,38 @@ public class ServerStateMachineTest {
             assertThat(
                             decide(
                                     FENCING,
-                                    new ServerInput.FenceAgentFinished(I2, false, "no response")))
+                                    new ServerInput.FenceAgentFinished(INCARNATION_2, false, "no response")))
                     .isEqualTo(
                             accepted(
-                                    List.of(new ServerEvent.FenceAgentFailed(AT, "no response")),
+                                    List.of(new ServerEvent.FenceAgentFailed(NOW, "no response")),
                                     List.of()));
         }
 
         @Test
         void returningServerMustCleanUp() {
-            assertThat(decide(FENCING, join("boot-b", I2, false)))
+            assertThat(decide(FENCING, joinRequest("boot-b", INCARNATION_2, false)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new ServerAction.RequestCleanup(ALPHA, I2, true))));
+                                    List.of(new ServerAction.RequestCleanup(ALPHA, INCARNATION_2, true))));
         }
 
         @Test
         void doesNotReserveMemory() {
             var decision =
                     (Accepted<ServerEvent, ServerAction>)
-                            decide(FENCING, new ServerInput.Reserve(WEB, E7, MEMORY_MIB));
+                            decide(FENCING, new ServerInput.Reserve(WEB, EPOCH_7, MEMORY_MIB));
 
             assertThat(decision.events()).isEmpty();
         }
 
         /** The fence agent is not called again, because the server may already have rebooted. */
         @Test
-        void recoveryRestartsWaitForLeaseExpiry() {
+        void awaitsLeaseExpiryAgainAfterSupervisorRestart() {
             assertThat(ServerStateMachine.pendingActions(FENCING))
                     .containsExactly(
                             AWAIT_LEASE_EXPIRY,
-                            notifyVm(new VmInput.ServerLost(ALPHA, I2, List.of())));
+                            notifyVm(new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of())));
         }
     }
 
@@ -546,24 +546,24 @@ public class ServerStateMachineTest {
         @Test
         void admitsNextIncarnationAfterCleanup() {
             var decision =
-                    (Accepted<ServerEvent, ServerAction>) decide(FENCED, join("boot-b", I2, true));
+                    (Accepted<ServerEvent, ServerAction>) decide(FENCED, joinRequest("boot-b", INCARNATION_2, true));
 
             assertThat(decision.actions())
                     .containsExactly(
-                            new ServerAction.NotifyAdmitted(server(I3, "boot-b")),
+                            new ServerAction.NotifyAdmitted(server(INCARNATION_3, "boot-b")),
                             new ServerAction.CancelFenceAgent(ALPHA));
         }
 
         @Test
         void statusQueryReturnsFencingProof() {
-            assertThat(decide(FENCED, new ServerInput.QueryIncarnationStatus(WEB, I2)))
+            assertThat(decide(FENCED, new ServerInput.QueryIncarnationStatus(WEB, INCARNATION_2)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
                                     List.of(
                                             notifyVm(
                                                     new VmInput.FenceProved(
-                                                            ALPHA, I2, Samples.PROOF)))));
+                                                            ALPHA, INCARNATION_2, Samples.LEASE_EXPIRY_PROOF)))));
         }
     }
 
@@ -573,7 +573,7 @@ public class ServerStateMachineTest {
                 Samples.applyServerEvents(
                         LIVE,
                         ((Accepted<ServerEvent, ServerAction>)
-                                        decide(LIVE, new ServerInput.SignedOff(I2)))
+                                        decide(LIVE, new ServerInput.SignedOff(INCARNATION_2)))
                                 .events());
 
         assertThat(fenced)
@@ -586,10 +586,10 @@ public class ServerStateMachineTest {
                                     .as("a graceful shutdown is not a failure")
                                     .isEqualTo(FailureHistory.NONE);
                         });
-        assertThat(decide(LIVE, new ServerInput.SignedOff(I1))).isInstanceOf(Ignored.class);
+        assertThat(decide(LIVE, new ServerInput.SignedOff(INCARNATION_1))).isInstanceOf(Ignored.class);
         assertThat(
                         ((Accepted<ServerEvent, ServerAction>)
-                                        decide(FENCING, new ServerInput.SignedOff(I2)))
+                                        decide(FENCING, new ServerInput.SignedOff(INCARNATION_2)))
                                 .events())
                 .hasOnlyElementsOfType(ServerEvent.FencingProved.class);
     }

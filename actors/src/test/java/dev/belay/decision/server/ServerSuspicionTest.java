@@ -1,13 +1,13 @@
 package dev.belay.decision.server;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.NOW;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.server.ServerStateMachineTest.LIVE;
 import static dev.belay.decision.server.ServerStateMachineTest.SERVER;
-import static dev.belay.decision.server.ServerStateMachineTest.join;
+import static dev.belay.decision.server.ServerStateMachineTest.joinRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -36,39 +36,39 @@ import org.junit.jupiter.api.Test;
  */
 class ServerSuspicionTest {
     private static final List<Evidence> EVIDENCE =
-            List.of(new Evidence(AT, "witness", "no heartbeats from alpha"));
+            List.of(new Evidence(NOW, "witness", "no heartbeats from alpha"));
     private static final ServerInput.Lost LOST =
             lostInput(1, true, false, FencingMode.AFTER_LEASE_EXPIRY, 7);
     private static final Suspect SUSPECT = new Suspect(LIVE, 7, EVIDENCE);
 
     private static ServerInput.Lost lostInput(
             int unreachableCount,
-            boolean armed,
+            boolean failoverEnabled,
             boolean onlyUnreachablePairs,
             FencingMode mode,
-            long suspicionNumber) {
+            long suspicionId) {
         return new ServerInput.Lost(
-                I2,
+                INCARNATION_2,
                 EVIDENCE,
                 unreachableCount,
                 2,
-                armed,
+                failoverEnabled,
                 onlyUnreachablePairs,
                 mode,
-                suspicionNumber);
+                suspicionId);
     }
 
     private static ServerInput.LeaseExpired leaseExpired(
-            long suspicionNumber, Optional<ServerInput.Lost> recheck) {
-        return new ServerInput.LeaseExpired(I2, suspicionNumber, "lease expired", recheck);
+            long suspicionId, Optional<ServerInput.Lost> recheck) {
+        return new ServerInput.LeaseExpired(INCARNATION_2, suspicionId, "lease expired", recheck);
     }
 
     private static Decision<ServerEvent, ServerAction> decide(
             ServerState state, ServerInput input) {
-        return ServerStateMachine.decide(ALPHA, state, AT, input);
+        return ServerStateMachine.decide(ALPHA, state, NOW, input);
     }
 
-    private static List<ServerAction> actions(ServerState state, ServerInput input) {
+    private static List<ServerAction> actionsFor(ServerState state, ServerInput input) {
         assertThat(decide(state, input)).isInstanceOf(Accepted.class);
         return ((Accepted<ServerEvent, ServerAction>) decide(state, input)).actions();
     }
@@ -82,10 +82,10 @@ class ServerSuspicionTest {
     @Test
     void vmsAreNotNotifiedWhenServerBecomesSuspect() {
         assertThat(stateAfter(LIVE, LOST)).isEqualTo(SUSPECT);
-        assertThat(actions(LIVE, LOST))
+        assertThat(actionsFor(LIVE, LOST))
                 .containsExactly(
                         new ServerAction.AwaitLeaseExpiry(
-                                I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
+                                INCARNATION_2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
     }
 
     @Test
@@ -98,16 +98,16 @@ class ServerSuspicionTest {
 
     @Test
     void responseEndsSuspicionButCountsAsFailure() {
-        var recovered = (Live) stateAfter(SUSPECT, new ServerInput.Responded(I2));
-        assertThat(recovered.with(LIVE.failures())).isEqualTo(LIVE);
+        var recovered = (Live) stateAfter(SUSPECT, new ServerInput.Responded(INCARNATION_2));
+        assertThat(recovered.withFailures(LIVE.failures())).isEqualTo(LIVE);
         assertThat(recovered.failures().recent()).hasSize(1);
-        assertThat(decide(SUSPECT, new ServerInput.Responded(I1))).isInstanceOf(Ignored.class);
+        assertThat(decide(SUSPECT, new ServerInput.Responded(INCARNATION_1))).isInstanceOf(Ignored.class);
     }
 
     /** The join request may have been delayed, and the server may have failed since sending it. */
     @Test
     void joinDoesNotEndSuspicion() {
-        assertThat(decide(SUSPECT, join("boot-b", I2, false))).isInstanceOf(Ignored.class);
+        assertThat(decide(SUSPECT, joinRequest("boot-b", INCARNATION_2, false))).isInstanceOf(Ignored.class);
     }
 
     @Test
@@ -118,12 +118,12 @@ class ServerSuspicionTest {
 
         assertThat(fenced.server()).isEqualTo(SERVER);
         assertThat(fenced.proof())
-                .isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT));
-        assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
+                .isEqualTo(new FencingProof(FencingProof.Kind.LEASE, "lease expired", NOW));
+        assertThat(actionsFor(SUSPECT, leaseExpired(7, recheck)))
                 .containsSubsequence(
-                        new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(ALPHA, I2, EVIDENCE)),
+                        new ServerAction.NotifyVm(WEB, new VmInput.ServerLost(ALPHA, INCARNATION_2, EVIDENCE)),
                         new ServerAction.NotifyVm(
-                                WEB, new VmInput.FenceProved(ALPHA, I2, fenced.proof())))
+                                WEB, new VmInput.FenceProved(ALPHA, INCARNATION_2, fenced.proof())))
                 .noneMatch(action -> action instanceof ServerAction.AwaitLeaseExpiry)
                 .as("the server is not powered off, because it may be healthy")
                 .noneMatch(action -> action instanceof ServerAction.CallFenceAgent);
@@ -133,8 +133,8 @@ class ServerSuspicionTest {
     void callsFenceAgentWhenLeaseExpiryIsNotEnough() {
         var recheck =
                 Optional.of(lostInput(1, true, false, FencingMode.POWER_OFF_AFTER_LEASE_EXPIRY, 8));
-        assertThat(actions(SUSPECT, leaseExpired(7, recheck)))
-                .contains(new ServerAction.CallFenceAgent(ALPHA, I2));
+        assertThat(actionsFor(SUSPECT, leaseExpired(7, recheck)))
+                .contains(new ServerAction.CallFenceAgent(ALPHA, INCARNATION_2));
     }
 
     /** The lease may have been renewed between the two suspicions. */
@@ -163,26 +163,26 @@ class ServerSuspicionTest {
     }
 
     @Test
-    void refusesToReserveMemoryButAllowsReleasingIt() {
-        assertThat(actions(SUSPECT, new ServerInput.Reserve(WEB, new Epoch(9), 1)))
+    void suspectServerReleasesReservationsButRefusesNewOnes() {
+        assertThat(actionsFor(SUSPECT, new ServerInput.Reserve(WEB, new Epoch(9), 1)))
                 .singleElement()
                 .asString()
                 .contains("ReservationRefused");
         assertThat(stateAfter(SUSPECT, new ServerInput.Release(WEB, new Epoch(9))))
-                .isEqualTo(new Suspect(ServerStateMachineTest.live(Map.of()), 7, EVIDENCE));
+                .isEqualTo(new Suspect(ServerStateMachineTest.liveServerWith(Map.of()), 7, EVIDENCE));
     }
 
     @Test
     void readmitsServerAfterItHasKilledItsVms() {
-        var readmitted = (Live) stateAfter(SUSPECT, join("boot-b", I2, true));
+        var readmitted = (Live) stateAfter(SUSPECT, joinRequest("boot-b", INCARNATION_2, true));
         assertThat(readmitted.server().incarnation()).isEqualTo(new Incarnation(3));
     }
 
     @Test
-    void recoveryRestartsWaitForLeaseExpiry() {
+    void restartedEntityWaitsAgainForLeaseExpiry() {
         assertThat(ServerStateMachine.pendingActions(SUSPECT))
                 .containsExactly(
                         new ServerAction.AwaitLeaseExpiry(
-                                I2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
+                                INCARNATION_2, 7, Optional.of(Samples.LEASE_TERMS.expiryWait())));
     }
 }

@@ -7,7 +7,7 @@ import dev.belay.decision.Samples;
 import dev.belay.decision.Transition;
 import dev.belay.decision.VmAction.StartReplica;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,7 +26,7 @@ class StartQueueTest {
     private static final Duration HALF_TIMEOUT = StartQueue.SLOT_TIMEOUT.dividedBy(2);
 
     private Duration now = Duration.ofHours(1);
-    private StartQueue queue = StartQueue.of(1);
+    private StartQueue queue = StartQueue.withConcurrencyLimit(1);
 
     private static StartReplica startCommand(String vm, int priority) {
         return startCommand(vm, priority, 7);
@@ -36,7 +36,7 @@ class StartQueueTest {
         var name = new VmName(vm);
         var spec = Samples.spec(name);
         return new StartReplica(
-                new RunRight(name, new Epoch(epoch), Samples.ALPHA, Samples.I2),
+                new ReplicaId(name, new Epoch(epoch), Samples.ALPHA, Samples.INCARNATION_2),
                 spec.withPriority(priority),
                 DiskHistory.NONE);
     }
@@ -44,7 +44,7 @@ class StartQueueTest {
     private List<String> apply(Transition<StartQueue, StartReplica> transition) {
         queue = transition.state();
         return transition.commands().stream()
-                .map(command -> command.runRight().vm().value())
+                .map(command -> command.replicaId().vm().value())
                 .toList();
     }
 
@@ -53,7 +53,7 @@ class StartQueueTest {
     }
 
     private List<String> finish(StartReplica command) {
-        return apply(queue.finish(command.runRight(), now));
+        return apply(queue.finish(command.replicaId(), now));
     }
 
     private List<String> waitingVms() {
@@ -97,7 +97,7 @@ class StartQueueTest {
 
     @Test
     void limitsConcurrentStarts() {
-        queue = StartQueue.of(2);
+        queue = StartQueue.withConcurrencyLimit(2);
 
         assertThat(enqueue(startCommand("a", 5))).containsExactly("a");
         assertThat(enqueue(startCommand("b", 5))).containsExactly("b");
@@ -158,9 +158,9 @@ class StartQueueTest {
         enqueue(startCommand("a", 5));
         enqueue(startCommand("b", 5));
 
-        assertThat(apply(queue.cancel(startCommand("a", 5).runRight(), now))).isEmpty();
+        assertThat(apply(queue.cancel(startCommand("a", 5).replicaId(), now))).isEmpty();
         assertThat(waitingVms()).containsExactly("b");
-        assertThat(apply(queue.cancel(startCommand("web", 5).runRight(), now)))
+        assertThat(apply(queue.cancel(startCommand("web", 5).replicaId(), now)))
                 .containsExactly("b");
     }
 
@@ -171,7 +171,7 @@ class StartQueueTest {
 
         enqueue(startCommand("a", 5, 7));
         assertThat(queue.waiting()).containsExactly(startCommand("a", 5, 8));
-        apply(queue.cancel(startCommand("a", 5, 7).runRight(), now));
+        apply(queue.cancel(startCommand("a", 5, 7).replicaId(), now));
         assertThat(queue.waiting()).containsExactly(startCommand("a", 5, 8));
         enqueue(startCommand("a", 5, 9));
         assertThat(queue.waiting()).containsExactly(startCommand("a", 5, 9));
@@ -186,19 +186,19 @@ class StartQueueTest {
     void startsAllVmsInPriorityOrder(int concurrency) {
         for (long seed = 0; seed < 200; seed++) {
             var random = new Random(seed);
-            queue = StartQueue.of(concurrency);
-            var remaining = new ArrayList<StartReplica>();
+            queue = StartQueue.withConcurrencyLimit(concurrency);
+            var notYetQueued = new ArrayList<StartReplica>();
             for (int vm = 0; vm < 20; vm++) {
-                remaining.add(startCommand("vm" + vm, random.nextInt(5)));
+                notYetQueued.add(startCommand("vm" + vm, random.nextInt(5)));
             }
             var starting = new ArrayList<StartReplica>();
             int startedCount = 0;
-            while (!remaining.isEmpty() || !starting.isEmpty()) {
+            while (!notYetQueued.isEmpty() || !starting.isEmpty()) {
                 var transition =
-                        starting.isEmpty() || (!remaining.isEmpty() && random.nextBoolean())
-                                ? queue.enqueue(remaining.removeFirst(), now)
+                        starting.isEmpty() || (!notYetQueued.isEmpty() && random.nextBoolean())
+                                ? queue.enqueue(notYetQueued.removeFirst(), now)
                                 : queue.finish(
-                                        starting.remove(random.nextInt(starting.size())).runRight(),
+                                        starting.remove(random.nextInt(starting.size())).replicaId(),
                                         now);
                 queue = transition.state();
                 starting.addAll(transition.commands());

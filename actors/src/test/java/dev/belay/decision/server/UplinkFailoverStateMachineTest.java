@@ -26,7 +26,7 @@ class UplinkFailoverStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final ServerName CHARLIE = new ServerName("charlie");
-    private static final int RECOVERY_POLLS = 3;
+    private static final int HEALTHY_POLLS_TO_RECOVER = 3;
 
     private UplinkFailoverState state = new Direct();
     private List<UplinkFailoverCommand> commands = List.of();
@@ -34,7 +34,7 @@ class UplinkFailoverStateMachineTest {
     private int lastTunnelId;
 
     private void submit(UplinkFailoverInput input) {
-        var transition = UplinkFailoverStateMachine.decide(state, input, RECOVERY_POLLS);
+        var transition = UplinkFailoverStateMachine.decide(state, input, HEALTHY_POLLS_TO_RECOVER);
         state = transition.state();
         commands = transition.commands();
     }
@@ -43,7 +43,7 @@ class UplinkFailoverStateMachineTest {
         return new Uplink("br0", health, "", hasGuests, false, Optional.empty());
     }
 
-    private void poll(Health health) {
+    private void periodicPoll(Health health) {
         poll(uplink(health, true), true);
     }
 
@@ -58,20 +58,20 @@ class UplinkFailoverStateMachineTest {
     }
 
     private void failOverToBravo() {
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
     }
 
     @Test
-    void reroutesGuestsOnceLenderHasOpenedTunnel() {
-        poll(Health.FAILED);
+    void reroutesGuestsOnceUplinkLenderHasOpenedTunnel() {
+        periodicPoll(Health.FAILED);
         assertThat(commands)
                 .containsExactly(
                         new RequestUplink(failoverVia(BRAVO, 1), false),
                         new Prepare(failoverVia(BRAVO, 1)));
         submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
         assertThat(commands).containsExactly(new RerouteGuests(failoverVia(BRAVO, 1)));
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         assertThat(commands)
                 .as("repeated to cover newly started guests")
                 .containsExactly(
@@ -81,8 +81,8 @@ class UplinkFailoverStateMachineTest {
 
     @Test
     void doesNotFailOverWhenUnnecessaryOrUnsupported() {
-        poll(Health.HEALTHY);
-        poll(Health.UNKNOWN);
+        periodicPoll(Health.HEALTHY);
+        periodicPoll(Health.UNKNOWN);
         poll(uplink(Health.FAILED, false), true);
         poll(
                 new Uplink("br0", Health.FAILED, "", true, false, Optional.of("it filters VLANs")),
@@ -93,13 +93,13 @@ class UplinkFailoverStateMachineTest {
 
     @Test
     void triesNextServerAfterRefusalOrTimeout() {
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         submit(new UplinkFailoverInput.Refused(failoverVia(BRAVO, 1)));
         poll(uplink(Health.FAILED, true), false);
         assertThat(commands).contains(new RequestUplink(failoverVia(CHARLIE, 2), false));
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         assertThat(commands).as("the request has not timed out yet").isEmpty();
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         assertThat(commands)
                 .as("all servers have been tried")
                 .containsExactly(
@@ -108,7 +108,7 @@ class UplinkFailoverStateMachineTest {
         assertThat(commands)
                 .as("no retry before the next periodic poll")
                 .containsExactly(new RestoreGuestRoute("br0"));
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         assertThat(commands)
                 .as("starts over with the first server")
                 .contains(new RequestUplink(failoverVia(BRAVO, 6), false));
@@ -117,14 +117,14 @@ class UplinkFailoverStateMachineTest {
     @Test
     void restoresRouteAfterUplinkStaysHealthy() {
         failOverToBravo();
-        poll(Health.HEALTHY);
-        poll(Health.HEALTHY);
+        periodicPoll(Health.HEALTHY);
+        periodicPoll(Health.HEALTHY);
         submit(new UplinkFailoverInput.Opened(failoverVia(BRAVO, 1)));
-        poll(Health.FAILED);
-        poll(Health.HEALTHY);
-        poll(Health.HEALTHY);
+        periodicPoll(Health.FAILED);
+        periodicPoll(Health.HEALTHY);
+        periodicPoll(Health.HEALTHY);
         assertThat(state).isInstanceOf(Rerouted.class);
-        poll(Health.HEALTHY);
+        periodicPoll(Health.HEALTHY);
         assertThat(state).isEqualTo(new Direct());
         assertThat(commands)
                 .containsExactly(
@@ -143,13 +143,13 @@ class UplinkFailoverStateMachineTest {
     }
 
     @Test
-    void triesAnotherServerWhenLenderStopsResponding() {
+    void triesAnotherServerWhenUplinkLenderStopsResponding() {
         failOverToBravo();
         for (int polls = 0; polls < 3; polls++) {
-            poll(Health.FAILED);
+            periodicPoll(Health.FAILED);
             assertThat(state).isInstanceOf(Rerouted.class);
         }
-        poll(Health.FAILED);
+        periodicPoll(Health.FAILED);
         assertThat(commands)
                 .containsExactly(
                         new RequestUplink(failoverVia(CHARLIE, 5), false),
@@ -157,9 +157,9 @@ class UplinkFailoverStateMachineTest {
     }
 
     @Test
-    void restoresRouteImmediatelyWhenLenderFailsAndUplinkIsHealthy() {
+    void usesRecoveredUplinkAtOnceWhenLenderFails() {
         failOverToBravo();
-        poll(Health.HEALTHY);
+        periodicPoll(Health.HEALTHY);
         submit(new UplinkFailoverInput.Refused(failoverVia(BRAVO, 1)));
         assertThat(state).isInstanceOf(Requesting.class);
         poll(uplink(Health.HEALTHY, true), false);
@@ -168,10 +168,10 @@ class UplinkFailoverStateMachineTest {
     }
 
     @Test
-    void lenderMustReachGatewayWhenRequesterCannot() {
-        poll(Health.DEGRADED);
+    void uplinkLenderMustReachGatewayWhenRequesterCannot() {
+        periodicPoll(Health.DEGRADED);
         assertThat(commands).containsExactly(new RequestUplink(failoverVia(BRAVO, 1), true));
-        var loans = new UplinkFailoverLoans(Map.of());
+        var loans = new UplinkLoans(Map.of());
         assertThat(
                         loans.onRequest(failoverVia(BRAVO, 1), true, uplink(Health.HEALTHY, true))
                                 .commands())
@@ -192,23 +192,23 @@ class UplinkFailoverStateMachineTest {
     @Test
     void lendsUplinkOnlyWhileItIsHealthy() {
         var failover = new UplinkFailover("br0", BRAVO, ALPHA, 1);
-        var noLoans = new UplinkFailoverLoans(Map.of());
+        var noLoans = new UplinkLoans(Map.of());
         assertThat(noLoans.onRequest(failover, false, uplink(Health.UNKNOWN, false)).commands())
                 .containsExactly(new UplinkFailoverCommand.Refuse(failover, ""));
         var afterLending = noLoans.onRequest(failover, false, uplink(Health.HEALTHY, false));
         assertThat(afterLending.commands())
-                .containsExactly(new UplinkFailoverCommand.Lend(failover));
+                .containsExactly(new UplinkFailoverCommand.LendUplink(failover));
         assertThat(afterLending.state().onPoll(uplink(Health.FAILED, false), false).commands())
                 .containsExactly(
-                        new UplinkFailoverCommand.EndLoan(failover),
+                        new UplinkFailoverCommand.StopLendingUplink(failover),
                         new UplinkFailoverCommand.Refuse(failover, ""));
     }
 
     @Test
-    void loanExpiresTenPollsAfterLastRequest() {
+    void uplinkLoanExpiresTenPollsAfterLastRequest() {
         var failover = new UplinkFailover("br0", BRAVO, ALPHA, 1);
         var loans =
-                new UplinkFailoverLoans(Map.of())
+                new UplinkLoans(Map.of())
                         .onRequest(failover, false, uplink(Health.HEALTHY, false))
                         .state();
         var issuedCommands = new ArrayList<UplinkFailoverCommand>();
@@ -219,17 +219,17 @@ class UplinkFailoverStateMachineTest {
         }
         assertThat(issuedCommands).isEmpty();
         assertThat(loans.onPoll(uplink(Health.HEALTHY, false), true).commands())
-                .containsExactly(new UplinkFailoverCommand.EndLoan(failover));
+                .containsExactly(new UplinkFailoverCommand.StopLendingUplink(failover));
     }
 
     @Test
     void newTunnelReplacesOldTunnelOfSameServer() {
         var oldTunnel = new UplinkFailover("br0", BRAVO, ALPHA, 1);
         var newTunnel = new UplinkFailover("br0", BRAVO, ALPHA, 2);
-        var loans = new UplinkFailoverLoans(Map.of(oldTunnel, 0));
+        var loans = new UplinkLoans(Map.of(oldTunnel, 0));
         assertThat(loans.onRequest(newTunnel, false, uplink(Health.HEALTHY, false)).commands())
                 .containsExactly(
-                        new UplinkFailoverCommand.EndLoan(oldTunnel),
-                        new UplinkFailoverCommand.Lend(newTunnel));
+                        new UplinkFailoverCommand.StopLendingUplink(oldTunnel),
+                        new UplinkFailoverCommand.LendUplink(newTunnel));
     }
 }

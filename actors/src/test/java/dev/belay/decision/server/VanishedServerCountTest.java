@@ -81,7 +81,7 @@ class VanishedServerCountTest {
     }
 
     @Test
-    void flappingDoesNotExtendHowLongServerCounts() {
+    void flappingServerStopsCountingAsVanished() {
         var flapping = afterOutage(75, 85);
         for (int second = 86; second < 100; second += 2) {
             flapping = withProbeResult(flapping, ConnectResult.REFUSED, second);

@@ -13,20 +13,20 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class DegradedHealthTest {
-    private static final VmState.Lockstep LOCKSTEP_VM =
+    private static final VmState.Lockstep LOCKSTEP_STATE =
             (VmState.Lockstep)
                     ObservedClusterBuilder.lockstepVm(
                             "web", new ServerName("alpha"), new ServerName("beta"));
 
     @Test
     void guestShutdownDegradesHealthButNeedsNoAttention() {
-        var vm = LOCKSTEP_VM.vm().withDesiredState(DesiredState.STOPPED, false);
+        var vm = LOCKSTEP_STATE.vm().withDesiredState(DesiredState.STOPPED, false);
         var status =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(
                                         new VmState.Stopping(
-                                                vm, LOCKSTEP_VM.primary(), false, true))
+                                                vm, LOCKSTEP_STATE.primary(), false, true))
                                 .build());
         assertThat(status.summary()).isEqualTo("web is shutting down");
         assertThat(status.health()).isEqualTo(Health.DEGRADED);
@@ -51,7 +51,7 @@ class DegradedHealthTest {
 
     private static HealthSummary healthWithGuestAddresses(String... addresses) {
         var spec =
-                LOCKSTEP_VM
+                LOCKSTEP_STATE
                         .vm()
                         .spec()
                         .withNics(
@@ -63,12 +63,12 @@ class DegradedHealthTest {
                 new ObservedClusterBuilder()
                         .withVms(
                                 new VmState.Lockstep(
-                                        LOCKSTEP_VM
+                                        LOCKSTEP_STATE
                                                 .vm()
                                                 .withIntent(
-                                                        LOCKSTEP_VM.vm().intent().withSpec(spec)),
-                                        LOCKSTEP_VM.primary(),
-                                        LOCKSTEP_VM.secondary()))
+                                                        LOCKSTEP_STATE.vm().intent().withSpec(spec)),
+                                        LOCKSTEP_STATE.primary(),
+                                        LOCKSTEP_STATE.secondary()))
                         .build());
     }
 
@@ -79,8 +79,8 @@ class DegradedHealthTest {
                         new ObservedClusterBuilder()
                                 .withVms(
                                         new VmState.Stopping(
-                                                LOCKSTEP_VM.vm(),
-                                                LOCKSTEP_VM.primary(),
+                                                LOCKSTEP_STATE.vm(),
+                                                LOCKSTEP_STATE.primary(),
                                                 false,
                                                 true))
                                 .build());
@@ -91,8 +91,8 @@ class DegradedHealthTest {
 
     @Test
     void failoverDrillDegradesHealthAsSoonAsItStarts() {
-        var cluster = new ObservedClusterBuilder().withVms(LOCKSTEP_VM).build();
-        var drill = Concern.drillInProgress(LOCKSTEP_VM.primary().server());
+        var cluster = new ObservedClusterBuilder().withVms(LOCKSTEP_STATE).build();
+        var drill = Concern.drillInProgress(LOCKSTEP_STATE.primary().server());
         var status =
                 HealthSummary.of(
                         new ObservedCluster(

@@ -28,7 +28,7 @@ class HealthSummaryTest {
 
     @Test
     void healthyClusterHasNoConcerns() {
-        var status =
+        var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(
@@ -37,11 +37,11 @@ class HealthSummaryTest {
                                         lockstepVm("twin", BETA, GAMMA))
                                 .build());
 
-        assertThat(status.concerns()).isEmpty();
-        assertThat(status.summary()).isEqualTo("All VMs are running and protected");
-        assertThat(status.scope()).isEqualTo("3 VMs, 3 servers");
-        assertThat(status.health()).isEqualTo(Health.HEALTHY);
-        assertThat(status.needsAttention()).isFalse();
+        assertThat(healthSummary.concerns()).isEmpty();
+        assertThat(healthSummary.summary()).isEqualTo("All VMs are running and protected");
+        assertThat(healthSummary.scope()).isEqualTo("3 VMs, 3 servers");
+        assertThat(healthSummary.health()).isEqualTo(Health.HEALTHY);
+        assertThat(healthSummary.needsAttention()).isFalse();
     }
 
     /**
@@ -50,7 +50,7 @@ class HealthSummaryTest {
      */
     @Test
     void lostServerCausesSingleConcernThatListsAllAffectedVms() {
-        var status =
+        var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(
@@ -59,9 +59,9 @@ class HealthSummaryTest {
                                 .withFencedServer(ALPHA)
                                 .build());
 
-        assertThat(status.summary()).contains("none is protected");
-        assertThat(status.health()).isEqualTo(Health.DEGRADED);
-        assertThat(status.concerns())
+        assertThat(healthSummary.summary()).contains("none is protected");
+        assertThat(healthSummary.health()).isEqualTo(Health.DEGRADED);
+        assertThat(healthSummary.concerns())
                 .singleElement()
                 .satisfies(concern -> {
                     assertThat(concern.id()).isEqualTo("server/alpha");
@@ -81,7 +81,7 @@ class HealthSummaryTest {
                         web.vm(),
                         List.of(new PlacementRefusal(BETA, "it has 100 MiB free", false)));
 
-        var status =
+        var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(
@@ -91,9 +91,9 @@ class HealthSummaryTest {
                                 .withFencedServer(ALPHA)
                                 .build());
 
-        assertThat(status.summary()).isEqualTo("web is down");
-        assertThat(status.health()).isEqualTo(Health.FAILED);
-        assertThat(status.concerns())
+        assertThat(healthSummary.summary()).isEqualTo("web is down");
+        assertThat(healthSummary.health()).isEqualTo(Health.FAILED);
+        assertThat(healthSummary.concerns())
                 .singleElement()
                 .satisfies(concern -> {
                     assertThat(concern.urgency()).isEqualTo(Urgency.NOW);
@@ -105,27 +105,27 @@ class HealthSummaryTest {
     void capacityShortageIsReportedAsVmConcern() {
         var huge = sharedDiskVm("huge", BETA, 8192, 0);
 
-        var status =
+        var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(huge, sharedDiskVm("web", ALPHA, 8000, 0))
                                 .build());
 
-        assertThat(status.concerns())
+        assertThat(healthSummary.concerns())
                 .allSatisfy(concern -> assertThat(concern.kind()).isEqualTo(Kind.VM));
     }
 
     @Test
     void deliberatelyDisarmedFailoverNeedsNoAttention() {
-        var status =
+        var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(sharedDiskVm("web", ALPHA, 1024, 0))
                                 .withDisarmPeriod(DISARM_PERIOD)
                                 .build());
 
-        assertThat(status.needsAttention()).isFalse();
-        assertThat(status.concerns())
+        assertThat(healthSummary.needsAttention()).isFalse();
+        assertThat(healthSummary.concerns())
                 .singleElement()
                 .satisfies(concern -> {
                     assertThat(concern.kind()).isEqualTo(Kind.DISARMED);
@@ -135,7 +135,7 @@ class HealthSummaryTest {
 
     @Test
     void reportsVmsAsPossiblyDownWhenQuorumIsLost() {
-        var status =
+        var healthSummary =
                 HealthSummary.of(
                         new ObservedClusterBuilder()
                                 .withVms(sharedDiskVm("web", ALPHA, 1024, 0))
@@ -143,8 +143,8 @@ class HealthSummaryTest {
                                 .withFencedServer(GAMMA)
                                 .build());
 
-        assertThat(status.summary()).contains("web", "possibly down");
-        assertThat(status.concerns().getFirst().kind()).isEqualTo(Kind.VOTES);
-        assertThat(status.concerns().getFirst().downVms()).containsExactly(WEB);
+        assertThat(healthSummary.summary()).contains("web", "possibly down");
+        assertThat(healthSummary.concerns().getFirst().kind()).isEqualTo(Kind.VOTES);
+        assertThat(healthSummary.concerns().getFirst().downVms()).containsExactly(WEB);
     }
 }

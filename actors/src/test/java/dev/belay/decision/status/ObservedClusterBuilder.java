@@ -1,13 +1,13 @@
 package dev.belay.decision.status;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.QEMU;
 
 import dev.belay.decision.Samples;
@@ -23,14 +23,14 @@ import dev.belay.decision.server.ServerState.Reservation;
 import dev.belay.decision.server.ServerState.Server;
 import dev.belay.decision.status.ObservedNode.Status;
 import dev.belay.decision.vm.placement.StartOrder;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -77,8 +77,8 @@ public final class ObservedClusterBuilder {
                         .withMemoryMiB(memoryMiB)
                         .withPriority(priority);
         return new Running(
-                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7),
-                runRight(spec, E7, server));
+                Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7),
+                replicaId(spec, EPOCH_7, server));
     }
 
     /** Returns a running VM whose disk is mirrored to another server. */
@@ -86,12 +86,12 @@ public final class ObservedClusterBuilder {
         var spec = Samples.spec(new VmName(name), DiskKind.MIRRORED);
         var vm =
                 Vm.create(spec, DesiredState.RUNNING, Epoch.NONE)
-                        .with(E8)
-                        .withRunRecorded()
-                        .withSecondarySearch(1, List.of())
-                        .withMirror(runRight(spec, E8, mirrorServer))
+                        .withGrantedEpoch(EPOCH_8)
+                        .withGuestRunRecorded()
+                        .withPairingAttempts(1, List.of())
+                        .withMirror(replicaId(spec, EPOCH_8, mirrorServer))
                         .withUpToDateDisksOn(server);
-        return new Running(vm, runRight(spec, E7, server));
+        return new Running(vm, replicaId(spec, EPOCH_7, server));
     }
 
     public static Present lockstepVm(String name, ServerName server, ServerName secondaryServer) {
@@ -99,14 +99,14 @@ public final class ObservedClusterBuilder {
                 Samples.spec(new VmName(name), DiskKind.MIRRORED).atLevel(ProtectionLevel.SYSTEM);
         var vm =
                 Vm.create(spec, DesiredState.RUNNING, Epoch.NONE)
-                        .with(E8)
-                        .withRunRecorded()
+                        .withGrantedEpoch(EPOCH_8)
+                        .withGuestRunRecorded()
                         .withUpToDateDisksOn(server, secondaryServer);
-        return new Lockstep(vm, runRight(spec, E7, server), runRight(spec, E8, secondaryServer));
+        return new Lockstep(vm, replicaId(spec, EPOCH_7, server), replicaId(spec, EPOCH_8, secondaryServer));
     }
 
-    private static RunRight runRight(VmSpec spec, Epoch epoch, ServerName server) {
-        return new RunRight(spec.name(), epoch, server, I1);
+    private static ReplicaId replicaId(VmSpec spec, Epoch epoch, ServerName server) {
+        return new ReplicaId(spec.name(), epoch, server, INCARNATION_1);
     }
 
     public ObservedCluster build() {
@@ -114,14 +114,14 @@ public final class ObservedClusterBuilder {
         return new ObservedCluster(
                 StartOrder.withRelatedVms(
                         new ClusterView(
-                                        servers.stream().map(this::view).toList(),
+                                        servers.stream().map(this::serverView).toList(),
                                         disarmPeriod,
                                         List.of())
-                                .with(new QuorumStatus(servers, fencedServers)),
+                                .withQuorum(new QuorumStatus(servers, fencedServers)),
                         vms,
                         _ -> false,
                         vms.stream()
-                                .flatMap(vm -> vm.vm().spec().after().stream())
+                                .flatMap(vmState -> vmState.vm().spec().startAfter().stream())
                                 .collect(Collectors.toSet())),
                 vms,
                 servers.stream().map(this::node).toList(),
@@ -136,7 +136,7 @@ public final class ObservedClusterBuilder {
                 name,
                 true,
                 isFenced ? Status.FENCED : Status.UP,
-                state(name),
+                serverState(name),
                 isFenced ? "It is fenced." : "It is up.",
                 List.of(),
                 Optional.empty(),
@@ -145,34 +145,34 @@ public final class ObservedClusterBuilder {
                 Optional.empty());
     }
 
-    private ServerState state(ServerName name) {
-        var server = new Server(name, I1, "boot", SERVER_MEMORY_MIB, Optional.empty());
+    private ServerState serverState(ServerName name) {
+        var server = new Server(name, INCARNATION_1, "boot", SERVER_MEMORY_MIB, Optional.empty());
         var reservations = new HashMap<VmName, Reservation>();
         vmsOn(name)
-                .forEach(vm ->
+                .forEach(vmState ->
                         reservations.put(
-                                vm.vm().spec().name(),
-                                new Reservation(vm.vm().epoch(), vm.vm().spec().memoryMiB())));
+                                vmState.vm().spec().name(),
+                                new Reservation(vmState.vm().epoch(), vmState.vm().spec().memoryMiB())));
         return fencedServers.contains(name)
-                ? new Fenced(server, PROOF, FailureHistory.NONE)
+                ? new Fenced(server, LEASE_EXPIRY_PROOF, FailureHistory.NONE)
                 : new Live(server, reservations, FailureHistory.NONE, Optional.empty());
     }
 
     private Stream<Present> vmsOn(ServerName name) {
         return vms.stream()
-                .filter(vm ->
+                .filter(vmState ->
                         Stream.concat(
-                                        RunRights.current(vm).stream(),
-                                        RunRights.secondary(vm).stream())
-                                .anyMatch(runRight -> runRight.server().equals(name)));
+                                        ReplicaIds.current(vmState).stream(),
+                                        ReplicaIds.secondary(vmState).stream())
+                                .anyMatch(replicaId -> replicaId.server().equals(name)));
     }
 
-    private ServerView view(ServerName name) {
+    private ServerView serverView(ServerName name) {
         boolean isUp = !fencedServers.contains(name);
-        int usedMiB = vmsOn(name).mapToInt(vm -> vm.vm().spec().memoryMiB()).sum();
+        int usedMiB = vmsOn(name).mapToInt(vmState -> vmState.vm().spec().memoryMiB()).sum();
         return new ServerView(
                 name,
-                I1,
+                INCARNATION_1,
                 isUp,
                 isUp,
                 false,
@@ -185,6 +185,6 @@ public final class ObservedClusterBuilder {
     }
 
     public Forecast forecastLossOf(ServerName server) {
-        return FailureForecaster.forecast(node(server), build(), AT);
+        return FailureForecaster.forecast(node(server), build(), NOW);
     }
 }

@@ -1,12 +1,12 @@
 package dev.belay.decision.status;
 
 import static dev.belay.decision.Samples.ALPHA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -24,7 +24,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -39,7 +39,7 @@ import org.junit.jupiter.api.Test;
 /** Tests anti-affinity, start order and rebalancing, and how failure forecasts reflect them. */
 class PlacementRulesTest {
     private static final VmName DB = new VmName("db");
-    private static final VmSpec APP = spec("app").withAfter(List.of(DB));
+    private static final VmSpec APP_DEPENDING_ON_DB = spec("app").withStartAfter(List.of(DB));
 
     private static VmSpec spec(String name) {
         return Samples.spec(new VmName(name), DiskKind.SHARED);
@@ -53,29 +53,29 @@ class PlacementRulesTest {
     }
 
     private static Vm vmRequestedToRun(VmSpec spec) {
-        return Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7);
+        return Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7);
     }
 
     private static VmState.Present runningOn(ServerName server, VmSpec spec) {
         return new VmState.Running(
-                vmRequestedToRun(spec), new RunRight(spec.name(), E7, server, I1));
+                vmRequestedToRun(spec), new ReplicaId(spec.name(), EPOCH_7, server, INCARNATION_1));
     }
 
-    private static VmState decide(VmState state, ClusterView view, VmInput input) {
-        return VmStateMachine.decide(state, new VmDecisionContext(AT, "witness", view), input)
+    private static VmState stateAfter(VmState state, ClusterView view, VmInput input) {
+        return VmStateMachine.decide(state, new VmDecisionContext(NOW, "witness", view), input)
                         instanceof Decision.Accepted<VmEvent, VmAction> accepted
                 ? Samples.applyEvents(state, accepted.events())
                 : state;
     }
 
-    private static ClusterView viewWithDb(Incarnation alphaIncarnation, boolean isBooting) {
+    private static ClusterView viewWithDbOnAlpha(Incarnation alphaIncarnation, boolean isDbBooting) {
         return StartOrder.withRelatedVms(
                 new ClusterView(
                         List.of(
                                 Samples.upServer(ALPHA, alphaIncarnation, 4096),
-                                Samples.upServer(BETA, I1, 4096))),
+                                Samples.upServer(BETA, INCARNATION_1, 4096))),
                 List.of(runningOn(ALPHA, spec("db"))),
-                _ -> isBooting,
+                _ -> isDbBooting,
                 Set.of(DB));
     }
 
@@ -99,27 +99,27 @@ class PlacementRulesTest {
 
     @Test
     void vmWaitsUntilDependencyHasBootedOrWaitTimesOut() {
-        var waiting = new VmState.Waiting(vmRequestedToRun(APP), List.of());
+        var waiting = new VmState.Waiting(vmRequestedToRun(APP_DEPENDING_ON_DB), List.of());
 
-        assertThat(decide(waiting, viewWithDb(I1, true), new VmInput.Tick())).isEqualTo(waiting);
-        assertThat(decide(waiting, viewWithDb(I2, false), new VmInput.Tick()))
+        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, true), new VmInput.Tick())).isEqualTo(waiting);
+        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_2, false), new VmInput.Tick()))
                 .as("the dependency's server has rebooted")
                 .isEqualTo(waiting);
-        assertThat(decide(waiting, viewWithDb(I1, false), new VmInput.Tick()))
+        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, false), new VmInput.Tick()))
                 .isInstanceOf(VmState.Placing.class);
-        assertThat(decide(waiting, viewWithDb(I1, true), new VmInput.PriorityWaitElapsed(E7)))
+        assertThat(stateAfter(waiting, viewWithDbOnAlpha(INCARNATION_1, true), new VmInput.PriorityWaitElapsed(EPOCH_7)))
                 .isInstanceOf(VmState.Placing.class);
     }
 
     @Test
     void failedStartTriesNextServerWithoutWaitingAgain() {
-        var runRight = new RunRight(APP.name(), E7, ALPHA, I1);
+        var replicaId = new ReplicaId(APP_DEPENDING_ON_DB.name(), EPOCH_7, ALPHA, INCARNATION_1);
 
         var next =
-                decide(
-                        new VmState.Starting(vmRequestedToRun(APP), runRight),
-                        viewWithDb(I1, true),
-                        new VmInput.ReplicaStartFailed(runRight, "broken", true, true));
+                stateAfter(
+                        new VmState.Starting(vmRequestedToRun(APP_DEPENDING_ON_DB), replicaId),
+                        viewWithDbOnAlpha(INCARNATION_1, true),
+                        new VmInput.ReplicaStartFailed(replicaId, "broken", true, true));
 
         assertThat(next)
                 .isInstanceOfSatisfying(
@@ -131,19 +131,19 @@ class PlacementRulesTest {
     void lowerPriorityVmCannotTakeMemoryNeededByWaitingVm() {
         var claim =
                 VmPriority.memoryClaim(
-                        new VmState.Waiting(vmRequestedToRun(APP.withPriority(9)), List.of()),
+                        new VmState.Waiting(vmRequestedToRun(APP_DEPENDING_ON_DB.withPriority(9)), List.of()),
                         Optional.empty());
         var view =
                 new ClusterView(
-                        List.of(Samples.upServer(BETA, I1, Samples.MEMORY_MIB)),
+                        List.of(Samples.upServer(BETA, INCARNATION_1, Samples.MEMORY_MIB)),
                         Optional.empty(),
                         claim.stream().toList());
 
         assertThat(
-                        decide(
+                        stateAfter(
                                 new VmState.Waiting(vmRequestedToRun(spec("test")), List.of()),
                                 view,
-                                new VmInput.PriorityWaitElapsed(E7)))
+                                new VmInput.PriorityWaitElapsed(EPOCH_7)))
                 .isInstanceOf(VmState.Waiting.class);
     }
 
@@ -151,7 +151,7 @@ class PlacementRulesTest {
     void forecastMentionsWaitForDependency() {
         var forecasts =
                 new ObservedClusterBuilder()
-                        .withVms(runningOn(ALPHA, APP), runningOn(ALPHA, spec("db")))
+                        .withVms(runningOn(ALPHA, APP_DEPENDING_ON_DB), runningOn(ALPHA, spec("db")))
                         .forecastLossOf(ALPHA)
                         .vmForecasts();
 
@@ -159,18 +159,18 @@ class PlacementRulesTest {
                 .allMatch(forecast -> forecast.server().isPresent())
                 .filteredOn(forecast -> forecast.explanation().contains("first waits"))
                 .singleElement()
-                .matches(forecast -> forecast.vm().equals(APP.name()));
+                .matches(forecast -> forecast.vm().equals(APP_DEPENDING_ON_DB.name()));
     }
 
     @Test
     void findsDependencyCycle() {
-        var web = spec("web").withAfter(List.of(APP.name()));
+        var web = spec("web").withStartAfter(List.of(APP_DEPENDING_ON_DB.name()));
 
-        assertThat(StartOrder.findCycle(web, Stream.of(APP, spec("db")))).isEmpty();
+        assertThat(StartOrder.findCycle(web, Stream.of(APP_DEPENDING_ON_DB, spec("db")))).isEmpty();
         assertThat(
                         StartOrder.findCycle(
-                                spec("db").withAfter(List.of(web.name())), Stream.of(APP, web)))
-                .contains(List.of(DB, web.name(), APP.name(), DB));
+                                spec("db").withStartAfter(List.of(web.name())), Stream.of(APP_DEPENDING_ON_DB, web)))
+                .contains(List.of(DB, web.name(), APP_DEPENDING_ON_DB.name(), DB));
     }
 
     @Test
@@ -191,10 +191,10 @@ class PlacementRulesTest {
                         .build();
 
         assertThat(RebalancePlanner.antiAffinityConcern(before)).isPresent();
-        assertThat(RebalancePlanner.propose(before.vms(), before.view(), AT))
+        assertThat(RebalancePlanner.propose(before.vms(), before.view(), NOW))
                 .map(migration -> migration.vm() + " to " + migration.to())
                 .containsExactly("a to gamma", "db to beta");
         assertThat(RebalancePlanner.antiAffinityConcern(after)).isEmpty();
-        assertThat(RebalancePlanner.propose(after.vms(), after.view(), AT)).isEmpty();
+        assertThat(RebalancePlanner.propose(after.vms(), after.view(), NOW)).isEmpty();
     }
 }

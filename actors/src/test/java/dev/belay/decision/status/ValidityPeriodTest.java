@@ -14,28 +14,28 @@ class ValidityPeriodTest {
 
     @Test
     void warnsBeforeAndAfterExpiry() {
-        var month = new ValidityPeriod(day(0), day(30));
-        assertThat(month.tokenConcern("p", day(22))).isEmpty();
+        var validForMonth = new ValidityPeriod(day(0), day(30));
+        assertThat(validForMonth.tokenExpiryConcern("p", day(22))).isEmpty();
         assertThat(
-                        month.tokenConcern("p", day(23))
+                        validForMonth.tokenExpiryConcern("p", day(23))
                                 .filter(Concern::needsAttention)
                                 .map(Concern::title))
                 .contains("API token p expires soon");
         assertThat(
-                        month.tokenConcern("p", day(31))
+                        validForMonth.tokenExpiryConcern("p", day(31))
                                 .filter(Concern::needsAttention)
                                 .map(Concern::title))
                 .contains("API token p has expired");
-        var year = new ValidityPeriod(day(0), day(365));
-        assertThat(year.certificateConcern(new ServerName("alpha"), "", day(350))).isEmpty();
-        assertThat(year.certificateConcern(new ServerName("alpha"), "", day(351))).isPresent();
+        var validForYear = new ValidityPeriod(day(0), day(365));
+        assertThat(validForYear.certificateExpiryConcern(new ServerName("alpha"), "", day(350))).isEmpty();
+        assertThat(validForYear.certificateExpiryConcern(new ServerName("alpha"), "", day(351))).isPresent();
     }
 
     @Test
     void shortLivedTokenRaisesNoAlert() {
         assertThat(
                         new ValidityPeriod(day(0), day(1))
-                                .tokenConcern("ci", day(2))
+                                .tokenExpiryConcern("ci", day(2))
                                 .map(Concern::urgency))
                 .contains(Concern.Urgency.NONE);
     }

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.Test;
 class RestartRulesTest {
     @Test
     void refusesUpdateWhileFailoverIsDisarmed() {
-        assertThat(RestartRules.checkArmed(true).orElseThrow().remedy()).contains("belay arm");
-        assertThat(RestartRules.checkArmed(false)).isEmpty();
+        assertThat(RestartRules.checkNotDisarmed(true).orElseThrow().remedy()).contains("belay arm");
+        assertThat(RestartRules.checkNotDisarmed(false)).isEmpty();
     }
 
     @Test

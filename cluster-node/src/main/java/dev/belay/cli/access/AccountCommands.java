@@ -109,7 +109,7 @@ public final class AccountCommands {
                                         "password",
                                         LoginCommand.readPassword(stdin, "Current password: "))
                                 .put("newPassword", LoginCommand.readNewPassword(stdin));
-                session.printLine(
+                session.printSummary(
                         session.client()
                                 .send("PUT", "/session/password", ApiClient.Content.json(body)),
                         () -> "Your password was changed.");
@@ -132,15 +132,15 @@ public final class AccountCommands {
 
         /** Returns the node's URL, omitting the scheme if it is HTTPS. */
         private static String shortAddress(JsonNode invitation) {
-            var api = URI.create(invitation.path("api").asText());
-            return "https".equals(api.getScheme()) ? api.getRawAuthority() : api.toString();
+            var apiUrl = URI.create(invitation.path("api").asText());
+            return "https".equals(apiUrl.getScheme()) ? apiUrl.getRawAuthority() : apiUrl.toString();
         }
 
         @Command(description = "List users and their login sessions.")
         int list() {
             return connection.run(session -> {
                 var response = session.client().get("/users");
-                var sessionInfo = session.json() ? response : session.client().get("/session");
+                var loginInfo = session.isJsonOutput() ? response : session.client().get("/session");
                 session.print(
                         response,
                         () -> {
@@ -152,25 +152,25 @@ public final class AccountCommands {
                                     "vms",
                                     "invitedUntil",
                                     "logins");
-                            printLoginAddress(session, sessionInfo.body());
+                            printLoginAddress(session, loginInfo.body());
                         });
             });
         }
 
-        private static void printLoginAddress(Session session, JsonNode sessionInfo) {
-            var api = sessionInfo.path("loginAt").asText("");
-            if (!api.isEmpty()) {
+        private static void printLoginAddress(Session session, JsonNode loginInfo) {
+            var apiUrl = loginInfo.path("loginAt").asText("");
+            if (!apiUrl.isEmpty()) {
                 session.println(
                         "Users log in at %s. The fingerprint of the certificate is %s"
                                 .formatted(
-                                        URI.create(api).getRawAuthority(),
-                                        sessionInfo.path("certificate").asText()));
+                                        URI.create(apiUrl).getRawAuthority(),
+                                        loginInfo.path("certificate").asText()));
             }
         }
 
         @Command(description = "Remove a user and end their sessions immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "User name") String name) {
-            return AccountCommands.remove(connection, "/users/", name);
+            return AccountCommands.removeAccount(connection, "/users/", name);
         }
     }
 
@@ -206,7 +206,7 @@ public final class AccountCommands {
             return connection.run(session -> {
                 var body = roleOptions.toRequestBody(name).put("forSeconds", lifetime.toSeconds());
                 var response = session.client().post("/tokens", body);
-                session.printLine(response, () -> response.body().path("token").asText());
+                session.printSummary(response, () -> response.body().path("token").asText());
             });
         }
 
@@ -220,14 +220,14 @@ public final class AccountCommands {
 
         @Command(description = "Revoke an API token immediately.")
         int remove(@Parameters(paramLabel = "<name>", description = "Token name") String name) {
-            return AccountCommands.remove(connection, "/tokens/", name);
+            return AccountCommands.removeAccount(connection, "/tokens/", name);
         }
     }
 
-    private static int remove(ConnectionOptions connection, String path, String name) {
+    private static int removeAccount(ConnectionOptions connection, String pathPrefix, String name) {
         return connection.run(session -> {
-            var response = session.client().sendWithoutBody("DELETE", path + ApiPaths.encode(name));
-            session.printLine(response, () -> name + " was removed.");
+            var response = session.client().sendWithoutBody("DELETE", pathPrefix + ApiPaths.encode(name));
+            session.printSummary(response, () -> name + " was removed.");
         });
     }
 }

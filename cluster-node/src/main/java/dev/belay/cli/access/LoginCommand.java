@@ -88,12 +88,12 @@ public final class LoginCommand implements Callable<Integer> {
 
     @Override
     public Integer call() {
-        var node = nodeUri();
+        var nodeUri = parseAddress();
         var stdin = new BufferedReader(new InputStreamReader(System.in, UTF_8));
-        return ConnectionOptions.run(spec, () -> logIn(node, stdin));
+        return ConnectionOptions.run(spec, () -> logIn(nodeUri, stdin));
     }
 
-    private URI nodeUri() {
+    private URI parseAddress() {
         var url =
                 address.contains("://")
                         ? address
@@ -116,13 +116,13 @@ public final class LoginCommand implements Callable<Integer> {
                 "Invalid node address '%s'. Example: alpha:7350".formatted(address));
     }
 
-    private ApiClient createClient(URI node, Optional<Fingerprint> certificate) {
+    private ApiClient createClient(URI nodeUri, Optional<Fingerprint> pinnedFingerprint) {
         return new ApiClient(
-                List.of(node),
+                List.of(nodeUri),
                 Optional.empty(),
-                node.getScheme().equals("https")
+                nodeUri.getScheme().equals("https")
                         ? Optional.of(
-                                certificate
+                                pinnedFingerprint
                                         .map(ClientTls::pinnedTo)
                                         .orElseGet(authOptions::sslContext))
                         : Optional.empty());
@@ -133,9 +133,9 @@ public final class LoginCommand implements Callable<Integer> {
      * fingerprint comes from the invitation code, {@code --fingerprint} or an earlier login.
      * Otherwise the user must confirm it.
      */
-    private Optional<Fingerprint> certificateToPin(URI node, BufferedReader stdin)
+    private Optional<Fingerprint> fingerprintToPin(URI nodeUri, BufferedReader stdin)
             throws IOException {
-        if (!node.getScheme().equals("https")) {
+        if (!nodeUri.getScheme().equals("https")) {
             return Optional.empty();
         }
         var expected =
@@ -147,8 +147,8 @@ public final class LoginCommand implements Callable<Integer> {
         if (expected.isPresent()) {
             return expected;
         }
-        var presented = findUntrustedFingerprint(node);
-        var previous = loginStore.certificate(node);
+        var presented = findUntrustedFingerprint(nodeUri);
+        var previous = loginStore.pinnedFingerprint(nodeUri);
         if (presented.equals(previous)) {
             return presented;
         }
@@ -160,23 +160,23 @@ public final class LoginCommand implements Callable<Integer> {
         }
         if (presented.isPresent() && !confirmFingerprint(presented.get(), stdin)) {
             throw new CliException(
-                    "%s presented an untrusted certificate. Nothing was sent.".formatted(node),
+                    "%s presented an untrusted certificate. Nothing was sent.".formatted(nodeUri),
                     "Run 'belay user list' on that server and pass the fingerprint with --fingerprint, or pass the CA certificate with --ca-file.");
         }
         return presented;
     }
 
-    private Optional<Fingerprint> findUntrustedFingerprint(URI node) {
+    private Optional<Fingerprint> findUntrustedFingerprint(URI nodeUri) {
         try {
-            return ClientTls.findUntrustedFingerprint(node, authOptions.sslContext());
+            return ClientTls.findUntrustedFingerprint(nodeUri, authOptions.sslContext());
         } catch (SSLException _) {
             throw new CliException(
                     "%s does not use HTTPS, so others on the network could read your password."
-                            .formatted(node),
-                    "To log in anyway: belay login http://" + node.getRawAuthority());
+                            .formatted(nodeUri),
+                    "To log in anyway: belay login http://" + nodeUri.getRawAuthority());
         } catch (IOException e) {
             throw new CliException(
-                    "%s is not responding (%s).".formatted(node, e.getMessage()),
+                    "%s is not responding (%s).".formatted(nodeUri, e.getMessage()),
                     "Check the address. 'belay user list' on that server shows its login address.");
         }
     }
@@ -191,14 +191,14 @@ public final class LoginCommand implements Callable<Integer> {
                         .equalsIgnoreCase("yes");
     }
 
-    private void logIn(URI node, BufferedReader stdin) throws IOException, InterruptedException {
-        if (node.getScheme().equals("http") && !isLoopback(node)) {
+    private void logIn(URI nodeUri, BufferedReader stdin) throws IOException, InterruptedException {
+        if (nodeUri.getScheme().equals("http") && !isLoopback(nodeUri)) {
             spec.commandLine()
                     .getErr()
                     .println(
                             "WARNING: without HTTPS, others on the network can read what you type.");
         }
-        var certificate = certificateToPin(node, stdin);
+        var pinnedFingerprint = fingerprintToPin(nodeUri, stdin);
         var body = ApiClient.MAPPER.createObjectNode();
         if (invitationCode == null) {
             body.put("name", user.isPresent() ? user.get() : promptLine(stdin, "Name: "));
@@ -210,9 +210,9 @@ public final class LoginCommand implements Callable<Integer> {
             body.put("password", readNewPassword(stdin));
         }
         body.put("from", localHostName());
-        try (var client = createClient(node, certificate)) {
+        try (var client = createClient(nodeUri, pinnedFingerprint)) {
             var login = client.logIn(Content.json(body));
-            loginStore.save(node, login.sessionToken(), certificate);
+            loginStore.save(nodeUri, login.sessionToken(), pinnedFingerprint);
             spec.commandLine()
                     .getOut()
                     .println(
@@ -223,18 +223,18 @@ public final class LoginCommand implements Callable<Integer> {
         }
     }
 
-    private static boolean isLoopback(URI node) throws UnknownHostException {
-        return InetAddress.getByName(node.getHost()).isLoopbackAddress();
+    private static boolean isLoopback(URI nodeUri) throws UnknownHostException {
+        return InetAddress.getByName(nodeUri.getHost()).isLoopbackAddress();
     }
 
     /** Formats the user's name and role, as in "ada, operator of web*". */
     static String describeUser(JsonNode session) {
-        var vmNames = TextTable.join(session.path("vms"));
+        var vmGlobs = TextTable.joinWithCommas(session.path("vms"));
         return "%s, %s%s"
                 .formatted(
                         session.path("name").asText(),
                         session.path("role").asText().toLowerCase(Locale.ROOT),
-                        vmNames.isEmpty() ? "" : " of " + vmNames);
+                        vmGlobs.isEmpty() ? "" : " of " + vmGlobs);
     }
 
     private static String describeLifetime(JsonNode session) {

@@ -17,12 +17,12 @@ public final class LogoutCommand extends ApiCommand implements Callable<Integer>
 
     @Override
     public Integer call() {
-        return connection.run(session -> {
+        return connection.run(cli -> {
             // Delete the saved login first, in case the node is down or has already ended the
             // session.
             connection.deleteSavedLogin();
-            var response = session.client().sendWithoutBody("DELETE", "/session");
-            session.printLine(response, () -> "You are logged out.");
+            var response = cli.client().sendWithoutBody("DELETE", "/session");
+            cli.printSummary(response, () -> "You are logged out.");
         });
     }
 }

@@ -41,13 +41,13 @@ public record BackupList(Session session) {
     }
 
     /** Returns whether a deleted VM with this name has backups, and no existing VM has the name. */
-    public boolean isDeletedVm(String name) throws InterruptedException {
+    public boolean isDeletedVmWithBackups(String name) throws InterruptedException {
         return !deletedVms(Optional.of(name)).isEmpty()
-                && session.client().find(ApiPaths.vm(name)).isEmpty();
+                && session.client().getIfExists(ApiPaths.vm(name)).isEmpty();
     }
 
     private List<JsonNode> deletedVms(Optional<String> name) throws InterruptedException {
-        return session.client().find("/backups/deleted").stream()
+        return session.client().getIfExists("/backups/deleted").stream()
                 .flatMap(response -> response.body().valueStream())
                 .filter(vm -> name.isEmpty() || name.get().equals(vm.path("vm").asText()))
                 .toList();
@@ -96,9 +96,9 @@ public record BackupList(Session session) {
         var rows = ApiClient.MAPPER.createArrayNode();
         backups.stream()
                 .filter(row -> !onlySnapshots || row.path("snapshot").asBoolean())
-                .filter(row -> includeUnusable || !session.json() || isStoredOnAnyServer(row))
+                .filter(row -> includeUnusable || !session.isJsonOutput() || isStoredOnAnyServer(row))
                 .forEach(rows::add);
-        if (session.json()) {
+        if (session.isJsonOutput()) {
             session.println(rows.toString());
         } else if (rows.isEmpty()) {
             session.println(

@@ -15,7 +15,7 @@ import java.util.UUID;
  */
 public final class BackupPin implements AutoCloseable {
     private final Session session;
-    private final String path = "/backup-pins/" + UUID.randomUUID();
+    private final String apiPath = "/backup-pins/" + UUID.randomUUID();
     private final PeriodicTask renewal;
 
     public BackupPin(Session session, Path directory) throws InterruptedException {
@@ -35,7 +35,7 @@ public final class BackupPin implements AutoCloseable {
         try {
             session.client()
                     .sendWithoutBody(
-                            "PUT", path + "?folder=" + ApiPaths.encode(directory.toString()));
+                            "PUT", apiPath + "?folder=" + ApiPaths.encode(directory.toString()));
         } catch (CliException e) {
             // Continue without a pin if the node is too old (0.3.0 or earlier) or denies
             // permission. The restore has its own permission check.
@@ -49,7 +49,7 @@ public final class BackupPin implements AutoCloseable {
     public void close() {
         renewal.close();
         try {
-            session.client().sendWithoutBody("DELETE", path);
+            session.client().sendWithoutBody("DELETE", apiPath);
         } catch (CliException _) {
             // The pin will expire by itself.
         } catch (InterruptedException _) {

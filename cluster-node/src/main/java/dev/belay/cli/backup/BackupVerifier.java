@@ -32,7 +32,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
     }
 
     /** Fails unless the path is a directory that this user can read. */
-    public static BackupDirectory open(Path directory) {
+    public static BackupDirectory requireReadable(Path directory) {
         var path = directory.toAbsolutePath().normalize();
         if (Files.isDirectory(path) && !Files.isReadable(path)) {
             throw new CliException(
@@ -53,7 +53,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         try {
             return BackupDirectory.listIn(directory).stream()
                     .filter(backup ->
-                            (backup.isBackup() || isUnreadable(backup)) && !backup.isUnfinished())
+                            (backup.looksLikeBackup() || isUnreadable(backup)) && !backup.isUnfinished())
                     .toList();
         } catch (IOException e) {
             throw new CliException(
@@ -72,12 +72,12 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                     BackupVerification.Integrity.UNVERIFIABLE,
                     List.of("permission denied; use sudo"));
         }
-        var lastReportNanos = new AtomicReference<>(TimeMark.now());
-        return BackupVerification.of(
+        var lastReportAt = new AtomicReference<>(TimeMark.now());
+        return BackupVerification.verify(
                 backup,
                 progress -> {
-                    if (lastReportNanos.get().isOlderThan(PROGRESS_INTERVAL)) {
-                        lastReportNanos.set(TimeMark.now());
+                    if (lastReportAt.get().isOlderThan(PROGRESS_INTERVAL)) {
+                        lastReportAt.set(TimeMark.now());
                         err.println(
                                 "Verifying %s: %d%% (%s)"
                                         .formatted(
@@ -149,33 +149,33 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
      * the worst result.
      */
     public BackupVerification.Integrity verifyAndReport(Path directory, Session session) {
-        var root = open(directory);
-        var children = listBackups(root.path());
+        var root = requireReadable(directory);
+        var containedBackups = listBackups(root.path());
         // A directory that contains backups is not itself a backup, even if it has a stray vm.json.
         boolean isSingleBackup =
-                root.manifest().isPresent() || (root.isBackup() && children.isEmpty());
-        var backups = isSingleBackup ? List.of(root) : children;
+                root.manifest().isPresent() || (root.looksLikeBackup() && containedBackups.isEmpty());
+        var backups = isSingleBackup ? List.of(root) : containedBackups;
         if (backups.isEmpty()) {
             throw new CliException(
                     "There is no backup in %s.".formatted(root.path()),
                     "Check that the backup storage is mounted and readable. You may need sudo.");
         }
         var results = EnumSet.noneOf(BackupVerification.Integrity.class);
-        var json = ApiClient.MAPPER.createArrayNode();
+        var jsonResults = ApiClient.MAPPER.createArrayNode();
         for (var backup : backups) {
             var verification = verify(backup);
             results.add(verification.result());
-            json.addObject()
+            jsonResults.addObject()
                     .put("folder", backup.path().toString())
                     .put("result", verification.result().name())
                     .set("problems", ApiClient.MAPPER.valueToTree(verification.problems()));
-            if (!session.json()) {
+            if (!session.isJsonOutput()) {
                 session.println(backup.path() + ": " + summary(backup, verification));
                 session.out().flush();
             }
         }
-        if (session.json()) {
-            session.out().println(json);
+        if (session.isJsonOutput()) {
+            session.out().println(jsonResults);
         }
         if (results.contains(BackupVerification.Integrity.DAMAGED)) {
             err.println("Remove or rename damaged backups, so that --keep does not count them.");

@@ -40,14 +40,14 @@ public final class ImageReadCheck {
 
     private static boolean isReadable(Path image) throws IOException, InterruptedException {
         // The image is untrusted, so do not follow its reference to a backing file.
-        var source = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
-        source.putObject("file").put("driver", "file").put("filename", image.toString());
+        var sourceOptions = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");
+        sourceOptions.putObject("file").put("driver", "file").put("filename", image.toString());
         var command =
                 List.of(
                         System.getenv().getOrDefault("BELAY_QEMU_IMG", "qemu-img"),
                         "convert",
                         "-n",
-                        "json:" + source,
+                        "json:" + sourceOptions,
                         "--target-is-zero",
                         "--target-image-opts",
                         "driver=null-co,size=1P");

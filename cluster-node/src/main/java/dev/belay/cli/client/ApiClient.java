@@ -85,7 +85,7 @@ public final class ApiClient implements AutoCloseable {
         this.token = token;
         this.http =
                 newHttpClient(
-                        connectTimeoutFor(nodes.size() > 1, sslContext.isPresent()), sslContext);
+                        chooseConnectTimeout(nodes.size() > 1, sslContext.isPresent()), sslContext);
     }
 
     private static HttpClient newHttpClient(
@@ -116,14 +116,14 @@ public final class ApiClient implements AutoCloseable {
             var client = newHttpClient(connectTimeout, sslContext);
             try {
                 var response = client.send(request, BodyHandlers.ofString());
-                return Response.of(response.statusCode(), response.body(), isCurrent(response));
+                return Response.of(response.statusCode(), response.body(), isUpToDate(response));
             } finally {
                 client.shutdownNow();
             }
         }
     }
 
-    static Duration connectTimeoutFor(boolean hasOtherNodes, boolean usesTls) {
+    static Duration chooseConnectTimeout(boolean hasOtherNodes, boolean usesTls) {
         return hasOtherNodes && !usesTls ? SHORT_CONNECT_TIMEOUT : CONNECT_TIMEOUT;
     }
 
@@ -132,15 +132,15 @@ public final class ApiClient implements AutoCloseable {
      *
      * @param text the raw body
      * @param body the parsed body, or a {@link MissingNode} if the body is empty or not JSON
-     * @param isCurrent false if the node is not in contact with a quorum, so that the data may be
+     * @param isUpToDate false if the node is not in contact with a quorum, so that the data may be
      *     stale
      */
-    public record Response(int status, String text, JsonNode body, boolean isCurrent) {
-        private static Response of(int status, String text, boolean isCurrent) {
+    public record Response(int status, String text, JsonNode body, boolean isUpToDate) {
+        private static Response of(int status, String text, boolean isUpToDate) {
             try {
-                return new Response(status, text, MAPPER.readTree(text), isCurrent);
+                return new Response(status, text, MAPPER.readTree(text), isUpToDate);
             } catch (JsonProcessingException _) {
-                return new Response(status, text, MissingNode.getInstance(), isCurrent);
+                return new Response(status, text, MissingNode.getInstance(), isUpToDate);
             }
         }
 
@@ -162,7 +162,7 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** Behaves like {@link #get}, but returns empty for status 404. */
-    public Optional<Response> find(String path) throws InterruptedException {
+    public Optional<Response> getIfExists(String path) throws InterruptedException {
         var response =
                 parse(
                         send(
@@ -192,7 +192,7 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** Moves the preferred node to the end of the list. Returns false if there is no other node. */
-    public boolean rotateNodes() {
+    public boolean switchToNextNode() {
         if (nodes.size() < 2) {
             return false;
         }
@@ -317,7 +317,7 @@ public final class ApiClient implements AutoCloseable {
 
     /** Starts a background task on the cluster. The response describes the task. */
     public Response startTask(String path) throws IOException, InterruptedException {
-        var request = post(path, RESPONSE_TIMEOUT).header("Prefer", "respond-async");
+        var request = preparePost(path, RESPONSE_TIMEOUT).header("Prefer", "respond-async");
         return requireSuccess(parse(http.send(request.build(), BodyHandlers.ofString())));
     }
 
@@ -325,7 +325,7 @@ public final class ApiClient implements AutoCloseable {
     public BufferedReader upload(String path, InputStream body, long length)
             throws IOException, InterruptedException {
         var request =
-                post(path, NO_TIMEOUT)
+                preparePost(path, NO_TIMEOUT)
                         .header("Content-Type", "application/octet-stream")
                         .POST(
                                 BodyPublishers.fromPublisher(
@@ -334,7 +334,7 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /** Prepares a POST that cannot be retried. A GET is sent first to select a responsive node. */
-    private HttpRequest.Builder post(String path, Duration timeout) throws InterruptedException {
+    private HttpRequest.Builder preparePost(String path, Duration timeout) throws InterruptedException {
         get("/session");
         var uri = URI.create(url(nodes.getFirst(), path));
         return HttpRequest.newBuilder(
@@ -392,7 +392,7 @@ public final class ApiClient implements AutoCloseable {
                 // A node without a quorum returns an error or stale data, so try another node. Only
                 // GET requests are retried.
                 boolean isAuthoritative =
-                        !BUSY_STATUSES.contains(response.statusCode()) && isCurrent(response);
+                        !BUSY_STATUSES.contains(response.statusCode()) && isUpToDate(response);
                 if (isAuthoritative || !method.equals("GET")) {
                     if (!nodes.getFirst().equals(node)) {
                         nodes.remove(node);
@@ -401,7 +401,7 @@ public final class ApiClient implements AutoCloseable {
                     return Optional.of(response);
                 }
                 fallback =
-                        fallback.filter(earlier -> !isCurrent(earlier))
+                        fallback.filter(earlier -> !isUpToDate(earlier))
                                 .or(() -> Optional.of(response));
             } catch (IOException e) {
                 boolean mayHaveBeenSent =
@@ -464,15 +464,15 @@ public final class ApiClient implements AutoCloseable {
     }
 
     private static Response parse(HttpResponse<String> response) {
-        return parse(response.statusCode(), response.body(), isCurrent(response));
+        return parse(response.statusCode(), response.body(), isUpToDate(response));
     }
 
-    private static boolean isCurrent(HttpResponse<?> response) {
+    private static boolean isUpToDate(HttpResponse<?> response) {
         return response.headers().firstValue("Belay-Current").filter("false"::equals).isEmpty();
     }
 
-    private static Response parse(int status, String text, boolean isCurrent) {
-        var response = Response.of(status, text, isCurrent);
+    private static Response parse(int status, String text, boolean isUpToDate) {
+        var response = Response.of(status, text, isUpToDate);
         if (response.isMalformed()) {
             throw new CliException(
                     "The response is not JSON (HTTP status %d).".formatted(status),

@@ -20,10 +20,10 @@ public final class ApiPaths {
         return resourcePath("image", name, "An image");
     }
 
-    private static String resourcePath(String resourceType, String name, String subject) {
+    private static String resourcePath(String resourceType, String name, String errorSubject) {
         if (name.isBlank()) {
             throw new CliException(
-                    subject + " name is required.", "See: belay " + resourceType + " list");
+                    errorSubject + " name is required.", "See: belay " + resourceType + " list");
         }
         return "/" + resourceType + "s/" + encode(name);
     }

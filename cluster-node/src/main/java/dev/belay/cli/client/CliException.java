@@ -10,7 +10,7 @@ import java.util.List;
  */
 public final class CliException extends RuntimeException {
     private final String hint;
-    private final transient JsonNode problem;
+    private final transient JsonNode problemDetails;
 
     public CliException(String message, String hint) {
         this(message, hint, MissingNode.getInstance());
@@ -19,23 +19,23 @@ public final class CliException extends RuntimeException {
     /**
      * Creates an exception from an API error.
      *
-     * @param problem the response body, in RFC 9457 format
+     * @param problemDetails the response body, in RFC 9457 format
      */
-    public CliException(String message, String hint, JsonNode problem) {
+    public CliException(String message, String hint, JsonNode problemDetails) {
         super(message);
         this.hint = hint;
-        this.problem = problem;
+        this.problemDetails = problemDetails;
     }
 
     /**
      * Returns the API's error code, such as {@code name-taken}, or "" if this is not an API error.
      */
     public String code() {
-        return problem.path("type").asText().replace("urn:belay:problem:", "");
+        return problemDetails.path("type").asText().replace("urn:belay:problem:", "");
     }
 
     public List<String> invalidFields() {
-        return problem.path("faults").findValuesAsText("field");
+        return problemDetails.path("faults").findValuesAsText("field");
     }
 
     public String hint() {

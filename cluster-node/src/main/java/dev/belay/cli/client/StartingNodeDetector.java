@@ -32,7 +32,7 @@ final class StartingNodeDetector {
     static boolean mayBeStartingAt(URI address) {
         return isLoopback(address.getHost())
                 && ProcessHandle.allProcesses()
-                        .filter(process -> isNode(PROC.resolve("" + process.pid())))
+                        .filter(process -> isNodeInSameNetworkNamespace(PROC.resolve("" + process.pid())))
                         .flatMap(process -> process.info().startInstant().stream())
                         .anyMatch(startedAt ->
                                 startedAt.plus(MAX_STARTUP_TIME).isAfter(Instant.now()));
@@ -46,7 +46,7 @@ final class StartingNodeDetector {
         }
     }
 
-    private static boolean isNode(Path procDirectory) {
+    private static boolean isNodeInSameNetworkNamespace(Path procDirectory) {
         try {
             var commandLine = Files.readAllBytes(procDirectory.resolve("cmdline"));
             return NODE_COMMAND_LINE.matcher(new String(commandLine, ISO_8859_1)).find()

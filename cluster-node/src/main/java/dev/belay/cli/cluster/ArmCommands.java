@@ -79,7 +79,7 @@ public final class ArmCommands {
     }
 
     private static void printState(Session session, Response response) {
-        session.printLine(
+        session.printSummary(
                 response,
                 () ->
                         disarmedNotice(response.body())

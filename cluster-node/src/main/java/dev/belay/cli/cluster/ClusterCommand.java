@@ -51,7 +51,7 @@ public final class ClusterCommand extends ApiCommand {
                         "A node that has lost its key cannot read encrypted traffic.",
                         "Add --off, then turn encryption on again once the node is back.");
             }
-            var startNanos = TimeMark.now();
+            var start = TimeMark.now();
             var query = nodeWithLostKey.map(node -> "?lostKey=" + ApiPaths.encode(node));
             session.client()
                     .sendWithoutBody(
@@ -59,13 +59,13 @@ public final class ClusterCommand extends ApiCommand {
             var response =
                     awaitEncryptionState(
                             session,
-                            startNanos,
+                            start,
                             disable
                                     ? ClusterCommand::isFullyUnencrypted
                                     : ClusterCommand::isFullyEncrypted);
-            session.printLine(
+            session.printSummary(
                     response,
-                    () -> describeOutcome(response.body(), disable, startNanos.elapsed()));
+                    () -> describeOutcome(response.body(), disable, start.elapsed()));
         });
     }
 
@@ -75,9 +75,9 @@ public final class ClusterCommand extends ApiCommand {
                 "Rotate a node's key, for example after a leak. VMs keep running.",
                 "All nodes must be up."
             })
-    int newKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
+    int rotateKey(@Parameters(paramLabel = "<node>", description = "Node name") String node) {
         return connection.run(session -> {
-            var startNanos = TimeMark.now();
+            var start = TimeMark.now();
             var oldKey = publicKeyOf(session.client().get(ENCRYPTION_PATH), node);
             session.client()
                     .sendWithoutBody("POST", "/servers/" + ApiPaths.encode(node) + "/new-key");
@@ -86,12 +86,12 @@ public final class ClusterCommand extends ApiCommand {
             while (true) {
                 var response = session.client().get(ENCRYPTION_PATH);
                 if (!publicKeyOf(response, node).equals(oldKey)) {
-                    long seconds = startNanos.elapsed().toSeconds();
-                    session.printLine(
+                    long seconds = start.elapsed().toSeconds();
+                    session.printSummary(
                             response, () -> "%s has a new key (%d s).".formatted(node, seconds));
                     return;
                 }
-                if (startNanos.isOlderThan(TIMEOUT)) {
+                if (start.isOlderThan(TIMEOUT)) {
                     throw new CliException(
                             "Timed out after %d s: %s is still using its old key."
                                     .formatted(TIMEOUT.toSeconds(), node),
@@ -113,7 +113,7 @@ public final class ClusterCommand extends ApiCommand {
     }
 
     private static Response awaitEncryptionState(
-            Session session, TimeMark startNanos, Predicate<JsonNode> isDone)
+            Session session, TimeMark start, Predicate<JsonNode> isDone)
             throws InterruptedException {
         var lastProgress = "";
         while (true) {
@@ -125,8 +125,8 @@ public final class ClusterCommand extends ApiCommand {
                             .allMatch(ClusterCommand::isReachable);
             // Do not wait for nodes that are down. The change completes by itself when they return.
             if (isDone.test(response.body())
-                    || startNanos.isOlderThan(TIMEOUT)
-                    || (!allReachable && areReachableNodesDone(response.body()))) {
+                    || start.isOlderThan(TIMEOUT)
+                    || (!allReachable && haveReachableNodesDoneFirstStep(response.body()))) {
                 return response;
             }
             var progress = describeProgress(response.body());
@@ -156,7 +156,7 @@ public final class ClusterCommand extends ApiCommand {
         return node.path("reachable").asBoolean();
     }
 
-    private static boolean areReachableNodesDone(JsonNode state) {
+    private static boolean haveReachableNodesDoneFirstStep(JsonNode state) {
         boolean isEncryptionDesired = state.path("wanted").asBoolean();
         return state.path("nodes")
                 .valueStream()
@@ -168,33 +168,33 @@ public final class ClusterCommand extends ApiCommand {
     }
 
     private static String describeProgress(JsonNode state) {
-        var encryptingNodes = nodeNames(state, node -> node.path("encrypted").asBoolean());
-        return encryptingNodes.isEmpty()
+        var encryptedNodes = nodeNames(state, node -> node.path("encrypted").asBoolean());
+        return encryptedNodes.isEmpty()
                 ? "No node is encrypting all of its cluster traffic"
-                : "Encryption is active on %s".formatted(join(encryptingNodes));
+                : "Encryption is active on %s".formatted(formatList(encryptedNodes));
     }
 
     private static String describeOutcome(JsonNode state, boolean disable, Duration elapsed) {
         var allNodes = nodeNames(state, _ -> true);
         var unreachable = nodeNames(state, node -> !isReachable(node));
-        var seconds = String.format(Locale.ROOT, "%.0f s", elapsed.toMillis() / 1000.0);
+        var elapsedText = String.format(Locale.ROOT, "%.0f s", elapsed.toMillis() / 1000.0);
         if (disable ? isFullyUnencrypted(state) : isFullyEncrypted(state)) {
             return disable
                     ? "Cluster traffic is no longer encrypted on %s (%s)."
-                            .formatted(join(allNodes), seconds)
+                            .formatted(formatList(allNodes), elapsedText)
                     : "Cluster traffic is encrypted on %s (%s). Only the API and the belay join port are reachable from outside the cluster."
-                            .formatted(join(allNodes), seconds);
+                            .formatted(formatList(allNodes), elapsedText);
         }
         if (!unreachable.isEmpty()) {
             return disable
                     ? "%s %s down. Traffic stays encrypted until all nodes are back."
-                            .formatted(join(unreachable), unreachable.size() == 1 ? "is" : "are")
+                            .formatted(formatList(unreachable), unreachable.size() == 1 ? "is" : "are")
                     : "%s %s down. Until all nodes are back, encryption is incomplete and the ports stay open. Run this command again to check."
-                            .formatted(join(unreachable), unreachable.size() == 1 ? "is" : "are");
+                            .formatted(formatList(unreachable), unreachable.size() == 1 ? "is" : "are");
         }
         throw new CliException(
                 "Not all nodes have switched after %s. %s."
-                        .formatted(seconds, describeProgress(state)),
+                        .formatted(elapsedText, describeProgress(state)),
                 "The nodes keep retrying. On the remaining nodes, check journalctl -u belay-node and run belay doctor.");
     }
 
@@ -206,7 +206,7 @@ public final class ClusterCommand extends ApiCommand {
                 .toList();
     }
 
-    private static String join(List<String> names) {
+    private static String formatList(List<String> names) {
         return names.size() < 2
                 ? String.join("", names)
                 : String.join(", ", names.subList(0, names.size() - 1)) + " and " + names.getLast();

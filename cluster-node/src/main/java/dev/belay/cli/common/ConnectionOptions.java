@@ -30,7 +30,7 @@ public final class ConnectionOptions {
     private static final String DEFAULT_API = "http://127.0.0.1:7350";
 
     /** This file exists only on cluster nodes. */
-    private static final String SERVER_CONFIG = "/etc/belay/belay.conf";
+    private static final String NODE_CONFIG_FILE = "/etc/belay/belay.conf";
 
     private static final String DEFAULT_LAB_HOME = "/var/lib/belay/lab";
 
@@ -55,7 +55,7 @@ public final class ConnectionOptions {
             description = "Use the first node of this lab that responds")
     private Optional<String> lab = Optional.empty();
 
-    /** An alias of --lab, unless the command calls {@link #consumeName}. */
+    /** An alias of --lab, unless the command calls {@link #consumeNameOption}. */
     @Option(names = "--name", scope = ScopeType.INHERIT, hidden = true)
     private Optional<String> name = Optional.empty();
 
@@ -95,7 +95,7 @@ public final class ConnectionOptions {
      * Returns the value of {@code --name}, and clears it so that it is not treated as a lab name.
      * This method must be called before {@link #run}.
      */
-    public Optional<String> consumeName() {
+    public Optional<String> consumeNameOption() {
         var value = name;
         name = Optional.empty();
         return value;
@@ -107,13 +107,13 @@ public final class ConnectionOptions {
 
     /** Runs the action in a new session, prints any failure to stderr and returns the exit code. */
     public int run(SessionAction action) {
-        var out = wrapWriter(spec.commandLine().getOut());
-        var err = wrapWriter(spec.commandLine().getErr());
+        var out = withOptionsInSuggestedCommands(spec.commandLine().getOut());
+        var err = withOptionsInSuggestedCommands(spec.commandLine().getErr());
         return run(
                 out,
                 err,
                 () -> {
-                    try (var client = createClient(nodes())) {
+                    try (var client = createClient(nodeUris())) {
                         action.run(new Session(client, json, out, err));
                     }
                 });
@@ -168,12 +168,12 @@ public final class ConnectionOptions {
     }
 
     private SSLContext sslContext(URI node) {
-        return loginStore.certificate(node).map(ClientTls::pinnedTo).orElseGet(auth::sslContext);
+        return loginStore.pinnedFingerprint(node).map(ClientTls::pinnedTo).orElseGet(auth::sslContext);
     }
 
     /** Deletes the saved session token for the selected node. */
     public void deleteSavedLogin() {
-        loginStore.remove(nodes().getFirst());
+        loginStore.remove(nodeUris().getFirst());
     }
 
     private Optional<String> explicitApiUrl() {
@@ -182,7 +182,7 @@ public final class ConnectionOptions {
                 : api.or(() -> environment.get("BELAY_API"));
     }
 
-    private PrintWriter wrapWriter(PrintWriter writer) {
+    private PrintWriter withOptionsInSuggestedCommands(PrintWriter writer) {
         var options =
                 labName()
                                 .map(" --lab "::concat)
@@ -199,14 +199,14 @@ public final class ConnectionOptions {
         }
     }
 
-    private List<URI> nodes() {
+    private List<URI> nodeUris() {
         if (api.isPresent() && labName().isPresent()) {
             throw new ParameterException(spec.commandLine(), "Use either --api or --lab, not both");
         }
         if (labName().isPresent()) {
             return labNodes(labName().get());
         }
-        boolean useLocalNode = prefersLocalNode || isRootOnServer();
+        boolean useLocalNode = prefersLocalNode || isRootOnClusterNode();
         var node =
                 explicitApiUrl()
                         .map(this::parseUri)
@@ -218,13 +218,13 @@ public final class ConnectionOptions {
      * Returns whether this is the root user on a cluster node. Root's scripts must keep using the
      * local node, even after a login to another node.
      */
-    private boolean isRootOnServer() {
+    private boolean isRootOnClusterNode() {
         return environment
                         .get("USER")
                         .or(() -> environment.get("LOGNAME"))
                         .filter("root"::equals)
                         .isPresent()
-                && Files.exists(Path.of(SERVER_CONFIG));
+                && Files.exists(Path.of(NODE_CONFIG_FILE));
     }
 
     private URI parseUri(String text) {

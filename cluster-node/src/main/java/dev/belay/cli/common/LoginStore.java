@@ -40,18 +40,18 @@ public final class LoginStore {
     }
 
     public Optional<String> sessionToken(URI node) {
-        return Optional.of(read().path(key(node)).path(TOKEN_FIELD).asText())
+        return Optional.of(read().path(nodeKey(node)).path(TOKEN_FIELD).asText())
                 .filter(sessionToken -> !sessionToken.isEmpty());
     }
 
     /** Returns the fingerprint of the node's self-signed certificate, as accepted at login. */
-    public Optional<Fingerprint> certificate(URI node) {
-        return Optional.of(read().path(key(node)).path(CERTIFICATE_FIELD).asText())
+    public Optional<Fingerprint> pinnedFingerprint(URI node) {
+        return Optional.of(read().path(nodeKey(node)).path(CERTIFICATE_FIELD).asText())
                 .filter(text -> !text.isEmpty())
                 .map(Fingerprint::parse);
     }
 
-    private static String key(URI node) {
+    private static String nodeKey(URI node) {
         return "%s://%s".formatted(node.getScheme(), node.getRawAuthority());
     }
 
@@ -72,15 +72,15 @@ public final class LoginStore {
 
     public void save(URI node, String sessionToken, Optional<Fingerprint> certificate) {
         var logins = read();
-        logins.remove(key(node)); // Reinsert the entry so that the most recent login is last.
-        var login = logins.putObject(key(node)).put(TOKEN_FIELD, sessionToken);
+        logins.remove(nodeKey(node)); // Reinsert the entry so that the most recent login is last.
+        var login = logins.putObject(nodeKey(node)).put(TOKEN_FIELD, sessionToken);
         certificate.ifPresent(fingerprint -> login.put(CERTIFICATE_FIELD, fingerprint.toString()));
         write(logins);
     }
 
     void remove(URI node) {
         var logins = read();
-        logins.remove(key(node));
+        logins.remove(nodeKey(node));
         write(logins);
     }
 

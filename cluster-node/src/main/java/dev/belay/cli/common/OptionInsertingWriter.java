@@ -22,26 +22,26 @@ final class OptionInsertingWriter extends PrintWriter {
             Pattern.compile("\"explanation\"\\s*:\\s*\"(?:[^\"\\\\]|\\\\.)*+\"");
 
     private final String replacement;
-    private final boolean json;
+    private final boolean isJsonOutput;
 
     /**
      * Wraps a writer.
      *
-     * @param options the connection options, each preceded by a space
-     * @param json whether the output consists of raw JSON responses
+     * @param connectionOptions the connection options, each preceded by a space
+     * @param isJsonOutput whether the output consists of raw JSON responses
      */
-    OptionInsertingWriter(PrintWriter out, String options, boolean json) {
+    OptionInsertingWriter(PrintWriter out, String connectionOptions, boolean isJsonOutput) {
         super(out);
         var escapedOptions =
-                json ? new String(JsonStringEncoder.getInstance().quoteAsString(options)) : options;
+                isJsonOutput ? new String(JsonStringEncoder.getInstance().quoteAsString(connectionOptions)) : connectionOptions;
         this.replacement = "belay $1" + Matcher.quoteReplacement(escapedOptions);
-        this.json = json;
+        this.isJsonOutput = isJsonOutput;
     }
 
     @Override
     public void println(String text) {
         super.println(
-                json
+                isJsonOutput
                         ? EXPLANATION
                                 .matcher(text)
                                 .replaceAll(match ->

@@ -16,7 +16,7 @@ final class ProgressPrinter {
 
     private final Consumer<String> out;
     private @Nullable ProgressLine lastPrinted;
-    private TimeMark lastPrintedNanos = TimeMark.now();
+    private TimeMark lastPrintedAt = TimeMark.now();
 
     ProgressPrinter(Consumer<String> out) {
         this.out = out;
@@ -27,9 +27,9 @@ final class ProgressPrinter {
                 || update.percent() != lastPrinted.percent()
                 || !update.waitingFor().equals(lastPrinted.waitingFor())
                 || (!update.bytes().equals(lastPrinted.bytes())
-                        && lastPrintedNanos.isOlderThan(BYTE_COUNT_PRINT_INTERVAL))) {
+                        && lastPrintedAt.isOlderThan(BYTE_COUNT_PRINT_INTERVAL))) {
             lastPrinted = update;
-            lastPrintedNanos = TimeMark.now();
+            lastPrintedAt = TimeMark.now();
             out.accept(update.summary());
         }
     }

@@ -14,16 +14,16 @@ import java.util.function.Supplier;
 /**
  * The context of one command invocation: the API client, the output format and the output streams.
  */
-public record Session(ApiClient client, boolean json, PrintWriter out, PrintWriter err) {
+public record Session(ApiClient client, boolean isJsonOutput, PrintWriter out, PrintWriter err) {
     private static final String STALE_DATA_WARNING =
             "NOT CURRENT: showing the last known state, because the queried node has lost quorum or its disk is stalled. If belay server list shows that most nodes are reachable, run this command on one of them.";
 
     /** Prints the raw response if {@code --json} was given. Otherwise runs {@code textPrinter}. */
     public void print(ApiClient.Response response, Runnable textPrinter) {
-        if (!response.isCurrent()) {
+        if (!response.isUpToDate()) {
             report(STALE_DATA_WARNING);
         }
-        if (json) {
+        if (isJsonOutput) {
             out.println(response.text());
         } else {
             textPrinter.run();
@@ -32,7 +32,7 @@ public record Session(ApiClient client, boolean json, PrintWriter out, PrintWrit
     }
 
     /** Behaves like {@link #print}, with a single line as the text output. */
-    public void printLine(ApiClient.Response response, Supplier<String> line) {
+    public void printSummary(ApiClient.Response response, Supplier<String> line) {
         print(response, () -> println(line.get()));
     }
 

@@ -57,7 +57,7 @@ public final class TextTable {
         for (var property : object.properties()) {
             var name = property.getKey();
             for (var line : formatLines(property.getValue())) {
-                out.println(pad(name, width) + line);
+                out.println(padToColumn(name, width) + line);
                 name = "";
             }
         }
@@ -69,7 +69,7 @@ public final class TextTable {
         }
         int width = maxKeyLength(value);
         return value.properties().stream()
-                .map(property -> pad(property.getKey(), width) + formatValue(property.getValue()))
+                .map(property -> padToColumn(property.getKey(), width) + formatValue(property.getValue()))
                 .toList();
     }
 
@@ -80,7 +80,7 @@ public final class TextTable {
                 .orElse(0);
     }
 
-    private static String pad(String name, int width) {
+    private static String padToColumn(String name, int width) {
         return name + " ".repeat(width - name.length() + 2);
     }
 
@@ -110,7 +110,7 @@ public final class TextTable {
     }
 
     /** Joins the strings in a JSON array with commas. */
-    public static String join(JsonNode texts) {
-        return String.join(", ", texts.valueStream().map(JsonNode::asText).toList());
+    public static String joinWithCommas(JsonNode array) {
+        return String.join(", ", array.valueStream().map(JsonNode::asText).toList());
     }
 }

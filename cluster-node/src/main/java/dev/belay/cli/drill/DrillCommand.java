@@ -104,32 +104,32 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
             var path = ApiPaths.server(server) + "/drill";
             // The server under test will be isolated, so query a different node.
             if (session.client().get("/overview").body().path("node").asText().equals(server)) {
-                session.client().rotateNodes();
+                session.client().switchToNextNode();
             }
             var query = allowPowerOff ? "?switchOff=true" : "";
             var finalStatus =
                     awaitCompletion(
                             session, path, session.client().sendWithoutBody("POST", path + query));
-            var result = finalStatus.body().path("sentence").asText() + ".";
+            var summary = finalStatus.body().path("sentence").asText() + ".";
             session.print(finalStatus, () -> printResults(session.out(), finalStatus.body()));
             if (!finalStatus.body().path("asForecast").asBoolean()) {
                 throw new CliException(
-                        result, "For the failover timeline: belay vm failovers <name>");
+                        summary, "For the failover timeline: belay vm failovers <name>");
             }
-            if (!session.json()) {
-                session.println(result);
+            if (!session.isJsonOutput()) {
+                session.println(summary);
             }
         });
     }
 
     private static Response awaitCompletion(Session session, String path, Response initialStatus)
             throws InterruptedException {
-        var startNanos = TimeMark.now();
+        var startedAt = TimeMark.now();
         var lastMessage = "";
         var response = initialStatus;
         while (!isFinished(response.body())) {
             var message = response.body().path("sentence").asText();
-            var elapsed = startNanos.elapsed();
+            var elapsed = startedAt.elapsed();
             if (!message.equals(lastMessage)) {
                 lastMessage = message;
                 session.report(elapsed, message);
@@ -140,7 +140,7 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
             if (isTracked) {
                 response = latestResponse;
             }
-            if (elapsed.compareTo(TIMEOUT) > 0 || (!isTracked && !session.client().rotateNodes())) {
+            if (elapsed.compareTo(TIMEOUT) > 0 || (!isTracked && !session.client().switchToNextNode())) {
                 throw new CliException(
                         "The node that started the drill is no longer tracking it.",
                         "The server will rejoin automatically. To see what happened to a VM: belay vm failovers <name>");

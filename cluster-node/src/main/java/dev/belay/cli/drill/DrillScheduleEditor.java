@@ -31,10 +31,10 @@ final class DrillScheduleEditor {
     }
 
     private static void printResponse(Session session, Response response) {
-        session.print(response, () -> print(session.out(), response.body()));
+        session.print(response, () -> printSchedule(session.out(), response.body()));
     }
 
-    private static void print(PrintWriter out, JsonNode schedule) {
+    private static void printSchedule(PrintWriter out, JsonNode schedule) {
         out.println(
                 schedule.path("at").isNull()
                         ? "No drills are scheduled."

@@ -63,11 +63,11 @@ public final class ImageCommand extends ApiCommand {
                                     "Allow a URL on a loopback, link-local or cluster node address. Requires the admin role")
                     boolean allowLocal) {
         boolean isUrl = source.matches("[a-z]+://.*");
-        var path =
+        var sourcePath =
                 Path.of(isUrl ? source.replaceFirst("[?#].*", "") : source)
                         .toAbsolutePath()
                         .normalize();
-        var imageName = name.orElseGet(() -> defaultName(path));
+        var imageName = name.orElseGet(() -> defaultName(sourcePath));
         return connection.run(session -> {
             if (allowLocal && !isUrl) {
                 throw new CliException("--allow-local applies only to a URL.", "Omit the option.");
@@ -83,12 +83,12 @@ public final class ImageCommand extends ApiCommand {
                     ApiPaths.image(imageName)
                             + (isUrl
                                     ? "?url=" + ApiPaths.encode(source)
-                                    : "?from=" + ApiPaths.encode(path.toString()))
+                                    : "?from=" + ApiPaths.encode(sourcePath.toString()))
                             + sha256.map(hex -> "&sha256=" + hex).orElse("")
                             + (allowLocal ? "&allowLocal=true" : "");
             var completion =
                     upload
-                            ? upload(session, path, imageName, sha256)
+                            ? uploadFile(session, sourcePath, imageName, sha256)
                             : session.followProgress(
                                             "PUT",
                                             requestPath,
@@ -99,15 +99,15 @@ public final class ImageCommand extends ApiCommand {
                                             new CliException(
                                                     "Lost the connection to the server that was importing the image.",
                                                     "Check belay image list, and retry if the image is missing."));
-            var result =
+            var message =
                     "%s was imported on server %s and will be replicated to the other servers. To check progress: belay image list"
                             .formatted(
                                     completion.result().path("name").asText(), completion.server());
-            session.println(session.json() ? completion.toJson() : result);
+            session.println(session.isJsonOutput() ? completion.toJson() : message);
         });
     }
 
-    private static ProgressLine upload(
+    private static ProgressLine uploadFile(
             Session session, Path file, String name, Optional<String> sha256)
             throws IOException, InterruptedException {
         long length = file.toFile().length();
@@ -116,12 +116,12 @@ public final class ImageCommand extends ApiCommand {
                     "%s is missing, empty or unreadable.".formatted(file),
                     "With --upload, specify a file on this machine.");
         }
-        var reported = new AtomicInteger();
+        var reportedPercent = new AtomicInteger();
         var onBytesSent =
                 Checksum.cumulativeProgress(
                         length,
                         progress -> {
-                            if (progress.percent() > reported.getAndSet(progress.percent())) {
+                            if (progress.percent() > reportedPercent.getAndSet(progress.percent())) {
                                 session.report(
                                         "Uploading %s: %d%% (%s)"
                                                 .formatted(
@@ -199,7 +199,7 @@ public final class ImageCommand extends ApiCommand {
     int remove(@Parameters(paramLabel = "<name>", description = NAME_HELP) String name) {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("DELETE", ApiPaths.image(name));
-            session.printLine(
+            session.printSummary(
                     response,
                     () -> name + ": removed. The servers will delete their copies in a minute.");
         });

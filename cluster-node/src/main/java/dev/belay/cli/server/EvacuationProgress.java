@@ -21,18 +21,18 @@ import java.util.StringJoiner;
  * progress on stderr. The queried node may lag behind, so its responses are ignored until they
  * reflect the maintenance request.
  *
- * @param path the server's API path
+ * @param serverPath the server's API path
  * @param restartVms whether the request allows VMs to be restarted on other servers
  */
 public record EvacuationProgress(
-        Session session, String path, String serverName, boolean restartVms, WaitLimit limit) {
+        Session session, String serverPath, String serverName, boolean restartVms, WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration TRANSFER_REPORT_INTERVAL = Duration.ofSeconds(10);
     public static final Set<String> DOWN_STATES =
             Set.of("unreachable", "fencing", "fenced", "frozen");
 
     /** How long the cluster may take to find a server for the standby copy of an evacuated VM. */
-    public static final Duration SECONDARY_SEARCH_TIMEOUT = Duration.ofSeconds(5);
+    public static final Duration SECOND_SERVER_SEARCH_TIMEOUT = Duration.ofSeconds(5);
 
     /**
      * The evacuation counts as stuck after this long without progress. The delay gives a server
@@ -44,16 +44,16 @@ public record EvacuationProgress(
     private static final Duration STALL_TIMEOUT_IF_SERVER_DOWN = Duration.ofSeconds(30);
 
     Response awaitEvacuated() throws InterruptedException {
-        var startNanos = TimeMark.now();
-        var lastProgressNanos = startNanos;
-        Map<String, String> reasonsByRemainingVm = new LinkedHashMap<>();
+        var start = TimeMark.now();
+        var lastProgress = start;
+        Map<String, String> statusByVm = new LinkedHashMap<>();
         var seenVms = new HashSet<String>();
         var reportedDownServers = new HashSet<List<String>>();
         boolean hasSeenMaintenance = false;
-        boolean isCopying = false;
+        boolean hasTransfer = false;
         var lastTransferReport = Duration.ZERO;
         while (true) {
-            var response = session.client().get(path);
+            var response = session.client().get(serverPath);
             var maintenance = response.body().path("maintenance");
             if (maintenance.isNull() && hasSeenMaintenance) {
                 throw new CliException(
@@ -62,25 +62,25 @@ public record EvacuationProgress(
                         "To see who: belay events");
             }
             hasSeenMaintenance |= !maintenance.isNull();
-            var elapsed = startNanos.elapsed();
+            var elapsed = start.elapsed();
             if (reflectsRequest(maintenance)) {
-                reasonsByRemainingVm =
-                        reportChanges(reasonsByRemainingVm, remainingVms(maintenance), elapsed);
-                seenVms.addAll(reasonsByRemainingVm.keySet());
+                statusByVm =
+                        reportChanges(statusByVm, statusOfRemainingVms(maintenance), elapsed);
+                seenVms.addAll(statusByVm.keySet());
                 if (maintenance.path("empty").asBoolean()) {
                     return awaitUnprotectedVmList(response, seenVms);
                 }
                 var downServers =
-                        countStuckVms(maintenance) == reasonsByRemainingVm.size()
+                        countStuckVms(maintenance) == statusByVm.size()
                                 ? downServers()
                                 : List.<String>of();
-                if (countStuckVms(maintenance) < reasonsByRemainingVm.size()) {
-                    lastProgressNanos = TimeMark.now();
-                } else if (lastProgressNanos.isOlderThan(
+                if (countStuckVms(maintenance) < statusByVm.size()) {
+                    lastProgress = TimeMark.now();
+                } else if (lastProgress.isOlderThan(
                         downServers.isEmpty() ? STALL_TIMEOUT : STALL_TIMEOUT_IF_SERVER_DOWN)) {
                     throw incompleteEvacuationError(
                             "Server '%s' could not be fully evacuated".formatted(serverName),
-                            reasonsByRemainingVm);
+                            statusByVm);
                 }
                 if (!downServers.isEmpty() && reportedDownServers.add(downServers)) {
                     session.report(
@@ -91,13 +91,13 @@ public record EvacuationProgress(
             }
             if (elapsed.minus(lastTransferReport).compareTo(TRANSFER_REPORT_INTERVAL) >= 0) {
                 lastTransferReport = elapsed;
-                isCopying = reportTransfers(reasonsByRemainingVm.keySet(), elapsed);
+                hasTransfer = reportTransfers(statusByVm.keySet(), elapsed);
             }
-            if (limit.isExceeded(elapsed, isCopying)) {
+            if (limit.isExceeded(elapsed, hasTransfer)) {
                 throw incompleteEvacuationError(
                         "Server '%s' is still not evacuated after %d s"
                                 .formatted(serverName, limit.seconds()),
-                        reasonsByRemainingVm);
+                        statusByVm);
             }
             Thread.sleep(POLL_INTERVAL);
         }
@@ -138,7 +138,7 @@ public record EvacuationProgress(
      */
     private Response awaitUnprotectedVmList(Response initialResponse, Set<String> evacuatedVms)
             throws InterruptedException {
-        var startNanos = TimeMark.now();
+        var start = TimeMark.now();
         var response = initialResponse;
         while (true) {
             var unprotected = new HashSet<String>();
@@ -146,21 +146,21 @@ public record EvacuationProgress(
                     .path("maintenance")
                     .path("unprotected")
                     .forEach(vm -> unprotected.add(vm.asText()));
-            boolean searching = false;
+            boolean isSearchPending = false;
             for (var vm : evacuatedVms) {
-                searching |= !unprotected.contains(vm) && isMissingSecondServer(vm);
+                isSearchPending |= !unprotected.contains(vm) && isMissingSecondServer(vm);
             }
-            if (!searching || startNanos.isOlderThan(SECONDARY_SEARCH_TIMEOUT)) {
+            if (!isSearchPending || start.isOlderThan(SECOND_SERVER_SEARCH_TIMEOUT)) {
                 return response;
             }
             Thread.sleep(POLL_INTERVAL);
-            response = session.client().get(path);
+            response = session.client().get(serverPath);
         }
     }
 
     private boolean isMissingSecondServer(String vm) throws InterruptedException {
         return session.client()
-                .find(ApiPaths.vm(vm))
+                .getIfExists(ApiPaths.vm(vm))
                 .filter(response -> VmStatus.of(response.body()).isMissingSecondServer())
                 .isPresent();
     }
@@ -169,13 +169,13 @@ public record EvacuationProgress(
         return !maintenance.isNull() && (maintenance.path("restartVms").asBoolean() || !restartVms);
     }
 
-    private static Map<String, String> remainingVms(JsonNode maintenance) {
-        var reasonsByRemainingVm = new LinkedHashMap<String, String>();
+    private static Map<String, String> statusOfRemainingVms(JsonNode maintenance) {
+        var statusByVm = new LinkedHashMap<String, String>();
         maintenance
                 .path("remaining")
                 .forEach(vm ->
-                        reasonsByRemainingVm.put(vm.path("vm").asText(), vm.path("why").asText()));
-        return reasonsByRemainingVm;
+                        statusByVm.put(vm.path("vm").asText(), vm.path("why").asText()));
+        return statusByVm;
     }
 
     private static long countStuckVms(JsonNode maintenance) {
@@ -188,9 +188,9 @@ public record EvacuationProgress(
 
     private Map<String, String> reportChanges(
             Map<String, String> previous, Map<String, String> current, Duration elapsed) {
-        current.forEach((vm, reason) -> {
-            if (!reason.equals(previous.get(vm))) {
-                session.report(elapsed, vm + ": " + reason);
+        current.forEach((vm, status) -> {
+            if (!status.equals(previous.get(vm))) {
+                session.report(elapsed, vm + ": " + status);
             }
         });
         previous.keySet().stream()
@@ -200,12 +200,12 @@ public record EvacuationProgress(
     }
 
     private CliException incompleteEvacuationError(
-            String summary, Map<String, String> reasonsByRemainingVm) {
-        var reasons = new StringJoiner("; ");
-        reasons.setEmptyValue("the queried node does not show the evacuation yet");
-        reasonsByRemainingVm.forEach((vm, reason) -> reasons.add(vm + ": " + reason));
+            String summary, Map<String, String> statusByVm) {
+        var statuses = new StringJoiner("; ");
+        statuses.setEmptyValue("the queried node does not show the evacuation yet");
+        statusByVm.forEach((vm, status) -> statuses.add(vm + ": " + status));
         return new CliException(
-                "%s: %s.".formatted(summary, reasons),
+                "%s: %s.".formatted(summary, statuses),
                 "The server stays in maintenance mode: it receives no VMs, and evacuation continues where possible. Run this command again to check. To leave maintenance mode: belay server activate "
                         + serverName);
     }

@@ -9,7 +9,7 @@ import dev.belay.cli.cluster.ArmCommands;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Durations;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.LoadTable;
+import dev.belay.cli.common.UsageTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import dev.belay.cli.common.WaitLimit;
@@ -34,13 +34,13 @@ public final class ServerCommand extends ApiCommand {
         return connection.run(session -> {
             var response = session.client().get("/servers");
             var disarmedNotice =
-                    session.json()
+                    session.isJsonOutput()
                             ? Optional.<String>empty()
                             : ArmCommands.disarmedNotice(session.client().get("/disarm").body());
-            if (!session.json()) {
+            if (!session.isJsonOutput()) {
                 session.client()
-                        .find("/cluster/encryption")
-                        .ifPresent(state -> addTrafficColumn(response.body(), state.body()));
+                        .getIfExists("/cluster/encryption")
+                        .ifPresent(encryption -> addTrafficColumn(response.body(), encryption.body()));
             }
             session.print(
                     response,
@@ -80,16 +80,16 @@ public final class ServerCommand extends ApiCommand {
     }
 
     private static Optional<String> noAuthenticationWarning(JsonNode nodes) {
-        var unauthenticatedNodes =
+        var nodesWithoutAuth =
                 nodes.valueStream()
                         .filter(node -> node.path("openToAll").asBoolean())
                         .map(node -> node.path("name").asText())
                         .toList();
-        return unauthenticatedNodes.isEmpty()
+        return nodesWithoutAuth.isEmpty()
                 ? Optional.empty()
                 : Optional.of(
                         "NO AUTHENTICATION: the API on %s requires no token, so anyone who can reach it can stop and delete every VM. Set belay.http.token-file there"
-                                .formatted(String.join(", ", unauthenticatedNodes)));
+                                .formatted(String.join(", ", nodesWithoutAuth)));
     }
 
     /** Returns a warning for each pair of nodes that cannot reach each other. */
@@ -147,10 +147,10 @@ public final class ServerCommand extends ApiCommand {
     int add() {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("POST", "/servers");
-            var joinTicket = response.body();
+            var body = response.body();
             var joinArguments =
-                    joinTicket.path("address").asText() + " " + joinTicket.path("token").asText();
-            session.printLine(
+                    body.path("address").asText() + " " + body.path("token").asText();
+            session.printSummary(
                     response,
                     () -> "On the new machine, within an hour:  belay join " + joinArguments);
         });
@@ -164,8 +164,8 @@ public final class ServerCommand extends ApiCommand {
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return connection.run(session -> {
             var response = session.client().sendWithoutBody("DELETE", ApiPaths.server(name));
-            var remainingNodes = TextTable.join(response.body().path("nodes"));
-            session.printLine(
+            var remainingNodes = TextTable.joinWithCommas(response.body().path("nodes"));
+            session.printSummary(
                     response,
                     () -> name + " was removed. Remaining cluster nodes: " + remainingNodes);
         });
@@ -177,7 +177,7 @@ public final class ServerCommand extends ApiCommand {
             var response = session.client().get(ApiPaths.server(name));
             session.print(
                     response,
-                    () -> TextTable.printFields(session.out(), flattenComponents(response.body())));
+                    () -> TextTable.printFields(session.out(), withComponentsAsFields(response.body())));
         });
     }
 
@@ -185,7 +185,7 @@ public final class ServerCommand extends ApiCommand {
      * Returns a copy in which the {@code components} array is an object, so that each component
      * gets its own line.
      */
-    private static JsonNode flattenComponents(JsonNode node) {
+    private static JsonNode withComponentsAsFields(JsonNode node) {
         var components = ApiClient.MAPPER.createObjectNode();
         for (var component : node.path("components")) {
             var reason = component.path("why").asText();
@@ -234,8 +234,8 @@ public final class ServerCommand extends ApiCommand {
             var path = ApiPaths.server(name);
             var query = restartVms ? "?restartVms=true" : "";
             var response = session.client().sendWithoutBody("POST", path + "/maintenance" + query);
-            var limit = new WaitLimit(timeoutSeconds, 600);
-            var progress = new EvacuationProgress(session, path, name, restartVms, limit);
+            var waitLimit = new WaitLimit(timeoutSeconds, 600);
+            var progress = new EvacuationProgress(session, path, name, restartVms, waitLimit);
             printServerState(session, noWait ? response : progress.awaitEvacuated());
         });
     }
@@ -284,7 +284,7 @@ public final class ServerCommand extends ApiCommand {
             printServerState(
                     session,
                     session.client().sendWithoutBody("POST", ApiPaths.server(name) + "/readmit"));
-            if (!session.json()) {
+            if (!session.isJsonOutput()) {
                 session.println("Now start the node. It will catch up automatically.");
             }
         });
@@ -294,8 +294,8 @@ public final class ServerCommand extends ApiCommand {
         var body = response.body();
         var name = body.path("name").asText();
         var state = body.path("state").asText() + ". " + body.path("explanation").asText();
-        session.printLine(response, () -> name + ": " + state);
-        if (!session.json()) {
+        session.printSummary(response, () -> name + ": " + state);
+        if (!session.isJsonOutput()) {
             if (body.path("needed").asBoolean() && !body.path("maintenance").isNull()) {
                 session.println(
                         "WARNING: do not power off %s yet. The cluster would lose quorum and pause all VMs."
@@ -320,7 +320,7 @@ public final class ServerCommand extends ApiCommand {
                     "Show a server's CPU, memory, disk and network load, and its free disk space.")
     int load(
             @Parameters(paramLabel = "<name>", description = "Server name") String name,
-            @Mixin LoadTable table) {
+            @Mixin UsageTable table) {
         return connection.run(session -> table.print(session, ApiPaths.server(name)));
     }
 

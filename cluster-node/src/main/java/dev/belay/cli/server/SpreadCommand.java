@@ -33,7 +33,7 @@ public final class SpreadCommand extends ApiCommand implements Callable<Integer>
         return connection.run(session -> {
             var proposal = session.client().get("/spread");
             if (proposal.body().isEmpty()) {
-                session.printLine(
+                session.printSummary(
                         proposal,
                         () -> "No migration would improve the placement of the protected VMs.");
                 return;

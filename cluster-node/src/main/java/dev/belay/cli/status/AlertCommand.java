@@ -39,9 +39,9 @@ public final class AlertCommand extends ApiCommand {
     private static String formatResult(JsonNode channel) {
         var error = channel.path("fault").asText();
         // Older Belay versions omit the recipient.
-        var recipient = channel.path("said").asText();
+        var receipt = channel.path("said").asText();
         var outcome =
-                !error.isEmpty() ? error : recipient.isEmpty() ? "sent" : "sent to " + recipient;
+                !error.isEmpty() ? error : receipt.isEmpty() ? "sent" : "sent to " + receipt;
         return channel.path("way").asText() + ": " + outcome;
     }
 }

@@ -58,7 +58,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
 
     @Override
     public Integer call() {
-        return connection.run(follow ? this::follow : this::printAllPages);
+        return connection.run(follow ? this::streamEvents : this::printAllPages);
     }
 
     private void printAllPages(Session session) throws InterruptedException {
@@ -69,10 +69,10 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
                             .get(
                                     "/events?from=%d&max=%d%s"
                                             .formatted(nextOffset, PAGE_SIZE, filterQuery()));
-            var events = response.body().path("events");
+            var entries = response.body().path("events");
             // Print the first page even if it is empty, so that --json always produces output.
-            if (!events.isEmpty() || nextOffset == startOffset) {
-                session.print(response, () -> events.forEach(event -> print(session, event)));
+            if (!entries.isEmpty() || nextOffset == startOffset) {
+                session.print(response, () -> entries.forEach(entry -> printEntry(session, entry)));
             }
             var previousOffset = nextOffset;
             nextOffset = response.body().path("next").asLong(previousOffset);
@@ -91,7 +91,7 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
      * Streams events, and reconnects to any available node when the connection is lost. Fails if no
      * node responds.
      */
-    private void follow(Session session) throws InterruptedException {
+    private void streamEvents(Session session) throws InterruptedException {
         long nextOffset = startOffset;
         while (true) {
             try (var lines =
@@ -121,14 +121,14 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
             return OptionalLong.empty();
         }
         var text = line.substring("data:".length()).strip();
-        var event = ApiClient.MAPPER.readTree(text);
-        if (session.json()) {
+        var entry = ApiClient.MAPPER.readTree(text);
+        if (session.isJsonOutput()) {
             session.println(text);
         } else {
-            print(session, event);
+            printEntry(session, entry);
         }
         session.out().flush();
-        return OptionalLong.of(event.path("offset").asLong() + 1);
+        return OptionalLong.of(entry.path("offset").asLong() + 1);
     }
 
     /** Formats an audit event, as in "Stop by ada from 10.0.8.4, login laptop". */
@@ -142,8 +142,8 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
                         credential.isEmpty() ? "" : ", " + credential);
     }
 
-    private static void print(Session session, JsonNode event) {
-        var fields = event.path("event").deepCopy();
+    private static void printEntry(Session session, JsonNode entry) {
+        var fields = entry.path("event").deepCopy();
         if (fields instanceof ObjectNode object) {
             object.remove("type");
             object.remove("at");
@@ -151,13 +151,13 @@ public final class EventsCommand extends ApiCommand implements Callable<Integer>
         session.println(
                 "%6d  %s  %s %s  %s  %s"
                         .formatted(
-                                event.path("offset").asLong(),
-                                TextTable.formatValue(event.path("at")),
-                                event.path("kind").asText(),
-                                event.path("name").asText(),
-                                event.path("event").path("type").asText(),
-                                event.path("event").path("type").asText().equals(AUDIT_EVENT_TYPE)
-                                        ? describeRequest(event.path("event"))
+                                entry.path("offset").asLong(),
+                                TextTable.formatValue(entry.path("at")),
+                                entry.path("kind").asText(),
+                                entry.path("name").asText(),
+                                entry.path("event").path("type").asText(),
+                                entry.path("event").path("type").asText().equals(AUDIT_EVENT_TYPE)
+                                        ? describeRequest(entry.path("event"))
                                         : fields.isEmpty() ? "" : TextTable.formatValue(fields))
                         .stripTrailing());
     }

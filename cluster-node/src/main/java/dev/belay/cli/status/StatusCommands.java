@@ -47,13 +47,13 @@ public final class StatusCommands {
         private static void print(PrintWriter out, JsonNode status) {
             var scope = status.path("scope").asText();
             out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
-            for (var problem : status.path("concerns")) {
+            for (var concern : status.path("concerns")) {
                 out.println();
-                out.println(problem.path("title").asText());
-                printField(out, "Why", problem.path("why").asText());
-                printField(out, "What to do", problem.path("todo").asText());
-                printField(out, "Down", TextTable.join(problem.path("down")));
-                printField(out, "Not protected", TextTable.join(problem.path("unprotected")));
+                out.println(concern.path("title").asText());
+                printField(out, "Why", concern.path("why").asText());
+                printField(out, "What to do", concern.path("todo").asText());
+                printField(out, "Down", TextTable.joinWithCommas(concern.path("down")));
+                printField(out, "Not protected", TextTable.joinWithCommas(concern.path("unprotected")));
             }
         }
 

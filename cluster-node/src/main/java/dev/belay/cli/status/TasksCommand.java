@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
 import dev.belay.cli.common.TextTable;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -28,14 +28,14 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
     public Integer call() {
         return connection.run(session -> {
             if (taskToCancel.isPresent()) {
-                session.printLine(
+                session.printSummary(
                         session.client().sendWithoutBody("DELETE", "/tasks/" + taskToCancel.get()),
                         () -> "Task %d was canceled.".formatted(taskToCancel.get()));
                 return;
             }
             var response = session.client().get("/tasks");
             if (response.body().isEmpty()) {
-                session.printLine(response, () -> "This node has no tasks.");
+                session.printSummary(response, () -> "This node has no tasks.");
             } else {
                 var rows = response.body().<JsonNode>deepCopy();
                 rows.forEach(task -> ((ObjectNode) task).put("progress", describeProgress(task)));
@@ -61,7 +61,7 @@ public final class TasksCommand extends ApiCommand implements Callable<Integer> 
             return "waiting for " + task.path("waitingFor").asText();
         }
         return task.hasNonNull("bytes")
-                ? new ByteCount(task.path("bytes").asLong(), task.path("totalBytes").asLong())
+                ? new ByteProgress(task.path("bytes").asLong(), task.path("totalBytes").asLong())
                         .text()
                 : "-";
     }

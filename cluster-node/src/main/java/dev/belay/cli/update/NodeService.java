@@ -11,16 +11,16 @@ interface NodeService {
      * Returns whether the node is running the Belay release that is installed in the given
      * directory.
      */
-    boolean runsFrom(Path versionDir) throws IOException, InterruptedException;
+    boolean isRunningFrom(Path releaseDir) throws IOException, InterruptedException;
 
     /**
      * Returns the cluster version that a release must support in order to use the node's existing
      * data.
      */
-    RequiredClusterVersion requiredVersion() throws IOException;
+    RequiredClusterVersion requiredClusterVersion() throws IOException;
 
     /** Returns the configured settings that the release in the given directory would reject. */
-    List<String> settingsUnsupportedBy(Path versionDir) throws IOException;
+    List<String> settingsUnsupportedBy(Path releaseDir) throws IOException;
 
     /** Restarts the node, and blocks until the new process has been launched. */
     void restart() throws IOException, InterruptedException;

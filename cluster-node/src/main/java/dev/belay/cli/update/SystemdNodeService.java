@@ -25,7 +25,7 @@ final class SystemdNodeService implements NodeService {
     private static final File CONFIG_FILE = new File("/etc/belay/belay.conf");
 
     @Override
-    public boolean runsFrom(Path versionDir) throws IOException, InterruptedException {
+    public boolean isRunningFrom(Path versionDir) throws IOException, InterruptedException {
         return runsFrom(
                 Path.of("/proc", systemctl("show", "--property=MainPID", "--value", UNIT)),
                 versionDir);
@@ -35,16 +35,16 @@ final class SystemdNodeService implements NodeService {
      * Returns whether the process uses the current jars in {@code versionDir}. Comparing paths is
      * not enough, because a source build replaces the jars without changing their paths.
      *
-     * @param process the process's directory in /proc
+     * @param procDir the process's directory in /proc
      */
-    static boolean runsFrom(Path process, Path versionDir) throws IOException {
+    static boolean runsFrom(Path procDir, Path versionDir) throws IOException {
         var jarDir = versionDir.toRealPath() + "/lib/";
-        var cmdline = process.resolve("cmdline");
+        var cmdline = procDir.resolve("cmdline");
         if (!Files.isRegularFile(cmdline)
                 || !new String(Files.readAllBytes(cmdline), ISO_8859_1).contains("\0" + jarDir)) {
             return false;
         }
-        try (var descriptors = Files.list(process.resolve("fd"))) {
+        try (var descriptors = Files.list(procDir.resolve("fd"))) {
             return descriptors
                     .map(SystemdNodeService::linkTarget)
                     .noneMatch(file -> file.startsWith(jarDir) && file.endsWith(" (deleted)"));
@@ -62,7 +62,7 @@ final class SystemdNodeService implements NodeService {
     }
 
     @Override
-    public RequiredClusterVersion requiredVersion() throws IOException {
+    public RequiredClusterVersion requiredClusterVersion() throws IOException {
         try {
             var defaults = ConfigFactory.parseResources("belay-defaults.conf");
             var config = ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve();
@@ -85,7 +85,7 @@ final class SystemdNodeService implements NodeService {
 
     private static String systemctl(String... args) throws IOException, InterruptedException {
         var command = Stream.concat(Stream.of("systemctl"), Stream.of(args)).toList();
-        var result = start(command).finish();
+        var result = launchSystemctl(command).awaitResult();
         var output = result.output();
         if (!result.isSuccess()) {
             throw new CliException(
@@ -95,7 +95,7 @@ final class SystemdNodeService implements NodeService {
         return output.strip();
     }
 
-    private static RunningTool start(List<String> command) {
+    private static RunningTool launchSystemctl(List<String> command) {
         try {
             return Tool.of(command).start();
         } catch (IOException e) {

@@ -40,11 +40,11 @@ import picocli.CommandLine.Option;
             "Run as root, on one machine at a time. The update is refused while a node is down, a VM is syncing, or a VM with a shared disk is running on this server."
         })
 public final class UpdateCommand implements Callable<Integer> {
-    private static final String VERSION_PATH = "/cluster/version";
+    private static final String CLUSTER_VERSION_PATH = "/cluster/version";
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final int MAX_POLLS = 20;
 
-    private final NodeService service;
+    private final NodeService nodeService;
     private final Optional<InstalledVersions> installedVersions;
     @Mixin private final ConnectionOptions connection;
 
@@ -84,10 +84,10 @@ public final class UpdateCommand implements Callable<Integer> {
 
     UpdateCommand(
             Environment environment,
-            NodeService service,
+            NodeService nodeService,
             Optional<InstalledVersions> installedVersions) {
         connection = new ConnectionOptions(environment, true);
-        this.service = service;
+        this.nodeService = nodeService;
         this.installedVersions = installedVersions;
     }
 
@@ -95,8 +95,8 @@ public final class UpdateCommand implements Callable<Integer> {
     public Integer call() {
         return connection.run(session -> {
             if (mode.finish) {
-                var response = session.client().sendWithoutBody("POST", VERSION_PATH + "/finish");
-                session.printLine(
+                var response = session.client().sendWithoutBody("POST", CLUSTER_VERSION_PATH + "/finish");
+                session.printSummary(
                         response, () -> "The update is final. Nodes can no longer be rolled back.");
             } else if (mode.rollBack) {
                 rollBack(session);
@@ -109,14 +109,14 @@ public final class UpdateCommand implements Callable<Integer> {
     private void update(Session session) throws IOException, InterruptedException {
         var node = session.client().get("/health/ready").body().path("node").asText();
         var newest = installedVersions.flatMap(installed -> installed.get(Link.NEWEST));
-        if (service.runsFrom(
+        if (nodeService.isRunningFrom(
                 newest.map(Version::directory).orElseGet(UpdateCommand::installationDir))) {
-            session.err().println("%s is already running %s.".formatted(node, currentRelease()));
+            session.err().println("%s is already running %s.".formatted(node, releaseOfThisCli()));
         } else {
-            new UpdateGuard(session).check(node);
+            new UpdateGuard(session).requireSafeToRestart(node);
             checkSharedDisks(Optional.of(session.client().get("/vms")), node);
             newest.ifPresent(version -> installedVersions.orElseThrow().setCurrent(version));
-            restart(session, node, currentRelease());
+            restart(session, node, releaseOfThisCli());
         }
         printRolloutStatus(session);
     }
@@ -134,38 +134,38 @@ public final class UpdateCommand implements Callable<Integer> {
         var readiness = session.client().tryGet("/health/ready").map(Response::body);
         if (readiness.isPresent()) {
             session.client()
-                    .find(VERSION_PATH)
+                    .getIfExists(CLUSTER_VERSION_PATH)
                     .map(response -> response.body().path("version").asInt())
-                    .filter(version -> version > previous.maxClusterVersion())
+                    .filter(clusterVersion -> clusterVersion > previous.maxClusterVersion())
                     .ifPresent(_ -> {
                         throw new CliException(
                                 "Cannot roll back to %s: the update is final, and that release does not support the new cluster version."
-                                        .formatted(baseVersion(previous.name())),
+                                        .formatted(withoutPreReleaseSuffix(previous.name())),
                                 "");
                     });
         }
-        if (service.requiredVersion().version() > previous.maxClusterVersion()) {
+        if (nodeService.requiredClusterVersion().version() > previous.maxClusterVersion()) {
             throw new CliException(
                     "Cannot roll back to %s: the local node has already acknowledged a new cluster version, which that release does not support."
-                            .formatted(baseVersion(previous.name())),
+                            .formatted(withoutPreReleaseSuffix(previous.name())),
                     "The update becomes final once all nodes have acknowledged it. To retry now and see which node is blocking it: belay update --finish");
         }
-        var unsupportedSettings = service.settingsUnsupportedBy(previous.directory());
+        var unsupportedSettings = nodeService.settingsUnsupportedBy(previous.directory());
         if (!unsupportedSettings.isEmpty()) {
             throw new CliException(
                     "Nothing was changed: %s does not support %s and would fail to start."
                             .formatted(
-                                    baseVersion(previous.name()),
+                                    withoutPreReleaseSuffix(previous.name()),
                                     String.join(", ", unsupportedSettings)),
                     "Remove the unsupported settings from /etc/belay/belay.conf first.");
         }
         var node = readiness.map(body -> body.path("node").asText()).orElse("The local node");
-        if (readiness.isPresent() && service.runsFrom(previous.directory())) {
+        if (readiness.isPresent() && nodeService.isRunningFrom(previous.directory())) {
             installedVersions.orElseThrow().setCurrent(previous);
             session.err()
                     .println(
                             "%s is already running %s."
-                                    .formatted(node, baseVersion(previous.name())));
+                                    .formatted(node, withoutPreReleaseSuffix(previous.name())));
             return;
         }
         session.client()
@@ -173,7 +173,7 @@ public final class UpdateCommand implements Callable<Integer> {
                 .ifPresent(nodes -> UpdateGuard.checkQuorum(nodes.body(), node));
         checkSharedDisks(session.client().tryGet("/vms"), node);
         installedVersions.orElseThrow().setCurrent(previous);
-        restart(session, node, baseVersion(previous.name()));
+        restart(session, node, withoutPreReleaseSuffix(previous.name()));
     }
 
     /**
@@ -201,8 +201,8 @@ public final class UpdateCommand implements Callable<Integer> {
                 .flatMap(nodes -> UpdateGuard.singleVoterWarning(nodes.body(), node))
                 .ifPresent(session.err()::println);
         session.err().flush();
-        service.restart();
-        progress.awaitNode(release);
+        nodeService.restart();
+        progress.awaitNodeReady(release);
         progress.awaitProtection();
     }
 
@@ -221,18 +221,18 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     private static void printRolloutStatus(Session session) throws InterruptedException {
-        var response = session.client().find(VERSION_PATH);
+        var response = session.client().getIfExists(CLUSTER_VERSION_PATH);
         // The node needs a moment to detect that all nodes have now been updated.
         for (int polls = 0;
                 polls < MAX_POLLS && response.filter(UpdateCommand::isRolloutStatusKnown).isEmpty();
                 polls++) {
             Thread.sleep(POLL_INTERVAL);
-            response = session.client().find(VERSION_PATH);
+            response = session.client().getIfExists(CLUSTER_VERSION_PATH);
         }
         if (response.isPresent()) {
             var status = response.get();
-            session.printLine(
-                    status, () -> describeRollout(status.body(), currentRelease(), Instant.now()));
+            session.printSummary(
+                    status, () -> describeRollout(status.body(), releaseOfThisCli(), Instant.now()));
         }
     }
 
@@ -240,28 +240,28 @@ public final class UpdateCommand implements Callable<Integer> {
         var rollout = response.body();
         return rollout.path("next").isNull()
                 || rollout.path("due").isTextual()
-                || !pendingNodes(rollout, currentRelease()).isEmpty();
+                || !outdatedNodes(rollout, releaseOfThisCli()).isEmpty();
     }
 
-    private static List<String> pendingNodes(JsonNode rollout, String release) {
+    private static List<String> outdatedNodes(JsonNode rollout, String release) {
         return rollout.path("nodes")
                 .valueStream()
-                .filter(node -> !baseVersion(node.path("release").asText()).equals(release))
+                .filter(node -> !withoutPreReleaseSuffix(node.path("release").asText()).equals(release))
                 .map(node -> node.path("name").asText())
                 .toList();
     }
 
     static String describeRollout(JsonNode rollout, String release, Instant now) {
-        var pendingNodes = pendingNodes(rollout, release);
+        var outdatedNodes = outdatedNodes(rollout, release);
         int nodeCount = rollout.path("nodes").size();
-        if (!pendingNodes.isEmpty()) {
+        if (!outdatedNodes.isEmpty()) {
             return "%d of %d nodes %s %s. Next: %s."
                     .formatted(
-                            nodeCount - pendingNodes.size(),
+                            nodeCount - outdatedNodes.size(),
                             nodeCount,
-                            nodeCount - pendingNodes.size() == 1 ? "has" : "have",
+                            nodeCount - outdatedNodes.size() == 1 ? "has" : "have",
                             release,
-                            String.join(", ", pendingNodes));
+                            String.join(", ", outdatedNodes));
         }
         var finalAt = rollout.path("due");
         if (!finalAt.isTextual()) {
@@ -273,17 +273,17 @@ public final class UpdateCommand implements Callable<Integer> {
                         formatMinutes(Duration.between(now, Instant.parse(finalAt.asText()))));
     }
 
-    private static String formatMinutes(Duration time) {
-        long minutes = Math.ceilDiv(Math.max(1, time.toSeconds()), 60);
+    private static String formatMinutes(Duration duration) {
+        long minutes = Math.ceilDiv(Math.max(1, duration.toSeconds()), 60);
         return minutes == 1 ? "a minute" : minutes == 10 ? "ten minutes" : minutes + " minutes";
     }
 
-    private static String currentRelease() {
-        return baseVersion(BuildVersion.current().release());
+    private static String releaseOfThisCli() {
+        return withoutPreReleaseSuffix(BuildVersion.current().release());
     }
 
     /** Strips a pre-release suffix such as {@code -SNAPSHOT}. */
-    private static String baseVersion(String version) {
-        return version.replaceFirst("[-~].*", "");
+    private static String withoutPreReleaseSuffix(String release) {
+        return release.replaceFirst("[-~].*", "");
     }
 }

@@ -22,36 +22,36 @@ record UpdateGuard(Session session) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
     /** Throws a {@link CliException} if the named node must not be restarted now. */
-    void check(String node) throws InterruptedException {
+    void requireSafeToRestart(String nodeName) throws InterruptedException {
         var nodes = session.client().get("/servers").body();
         throwIfRefused(RestartRules.checkNodesUp(toNodes(nodes)));
-        checkQuorum(nodes, node);
+        checkQuorum(nodes, nodeName);
         var disarmState = session.client().get("/disarm").body();
-        throwIfRefused(RestartRules.checkArmed(disarmState.path("disarmed").asBoolean()));
+        throwIfRefused(RestartRules.checkNotDisarmed(disarmState.path("disarmed").asBoolean()));
         // The cluster may still be choosing a standby server for some VMs, so wait a few seconds
         // for the outcome.
-        var startNanos = TimeMark.now();
+        var startTime = TimeMark.now();
         while (true) {
             var vms = session.client().get("/vms").body();
             throwIfRefused(RestartRules.checkNoVmInTransition(toVms(vms)));
             if (vms.valueStream().map(VmStatus::of).noneMatch(UpdateGuard::isSearchingForSecondary)
-                    || startNanos.isOlderThan(EvacuationProgress.SECONDARY_SEARCH_TIMEOUT)) {
+                    || startTime.isOlderThan(EvacuationProgress.SECOND_SERVER_SEARCH_TIMEOUT)) {
                 return;
             }
             Thread.sleep(POLL_INTERVAL);
         }
     }
 
-    static void checkQuorum(JsonNode nodes, String node) {
-        throwIfRefused(RestartRules.checkQuorum(toNodes(nodes), node));
+    static void checkQuorum(JsonNode nodes, String nodeName) {
+        throwIfRefused(RestartRules.checkQuorum(toNodes(nodes), nodeName));
     }
 
-    static void checkSharedDisks(JsonNode vms, String node) {
-        throwIfRefused(RestartRules.checkSharedDisks(toVms(vms), node));
+    static void checkSharedDisks(JsonNode vms, String nodeName) {
+        throwIfRefused(RestartRules.checkNoSharedDisks(toVms(vms), nodeName));
     }
 
-    static Optional<String> singleVoterWarning(JsonNode nodes, String node) {
-        return RestartRules.singleVoterWarning(toNodes(nodes), node);
+    static Optional<String> singleVoterWarning(JsonNode nodes, String nodeName) {
+        return RestartRules.singleVoterWarning(toNodes(nodes), nodeName);
     }
 
     private static void throwIfRefused(Optional<Refusal> refusal) {

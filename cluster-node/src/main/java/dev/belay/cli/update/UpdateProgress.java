@@ -18,13 +18,13 @@ import org.jspecify.annotations.Nullable;
  * complete when the node is ready and every VM has regained its protection against server failure.
  *
  * @param vmsBefore the state of all VMs before the restart, by name
- * @param startNanos when the restart was requested
+ * @param restartRequestedAt when the restart was requested
  */
 record UpdateProgress(
         Session session,
         String node,
         Map<String, VmStatus> vmsBefore,
-        TimeMark startNanos,
+        TimeMark restartRequestedAt,
         WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(100);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
@@ -44,23 +44,23 @@ record UpdateProgress(
         return vms;
     }
 
-    void awaitNode(String release) throws InterruptedException {
-        while (!isReady()) {
-            if (limit.isExceeded(startNanos.elapsed(), false)) {
+    void awaitNodeReady(String release) throws InterruptedException {
+        while (!isNodeReady()) {
+            if (limit.isExceeded(restartRequestedAt.elapsed(), false)) {
                 throw new CliException(
                         "%s is still not ready after %d s.".formatted(node, limit.seconds()),
                         "Check the log: journalctl -u belay-node. To roll back: belay update --back");
             }
             Thread.sleep(POLL_INTERVAL);
         }
-        report("%s restarted with %s%s".formatted(node, release, summarizeLocalVms()));
+        report("%s restarted with %s%s".formatted(node, release, reportInterruptedVms()));
     }
 
     /**
      * Reports each local VM that was interrupted. Returns a message suffix that says how many VMs
      * kept running.
      */
-    private String summarizeLocalVms() throws InterruptedException {
+    private String reportInterruptedVms() throws InterruptedException {
         var localVms = vmsBefore.values().stream().filter(vm -> vm.primary().equals(node)).toList();
         var currentVms = vmsByName(session.client().get("/vms"));
         var interruptedVms =
@@ -98,7 +98,7 @@ record UpdateProgress(
                 && (after.level().equals("SYSTEM") || after.epoch().equals(before.epoch()));
     }
 
-    private boolean isReady() throws InterruptedException {
+    private boolean isNodeReady() throws InterruptedException {
         return session.client()
                 .tryGet("/health/ready")
                 .filter(response -> response.body().path("ready").asBoolean())
@@ -108,7 +108,7 @@ record UpdateProgress(
     /** Waits until the VMs that lost their protection during the restart have regained it. */
     void awaitProtection() throws InterruptedException {
         var settleDeadline = TimeMark.after(SETTLE_TIME);
-        var lastReportNanos = TimeMark.now();
+        var lastReportedAt = TimeMark.now();
         var unprotected = new HashSet<String>();
         while (true) {
             var currentVms = session.client().tryGet("/vms").map(UpdateProgress::vmsByName);
@@ -134,17 +134,17 @@ record UpdateProgress(
                     currentVms.orElse(Map.of()).values().stream()
                             .anyMatch(
                                     vm -> unprotected.contains(vm.name()) && vm.syncPercent() >= 0);
-            if (limit.isExceeded(startNanos.elapsed(), isSyncing)) {
-                var vms =
+            if (limit.isExceeded(restartRequestedAt.elapsed(), isSyncing)) {
+                var subject =
                         String.join(" and ", unprotected)
                                 + (unprotected.size() == 1 ? " is" : " are");
                 throw new CliException(
                         "Timed out after %d s: %s not protected yet."
-                                .formatted(limit.seconds(), vms),
+                                .formatted(limit.seconds(), subject),
                         "Recovery continues in the background. Do not update another node until belay vm list shows all VMs as PROTECTED.");
             }
-            if (lastReportNanos.isOlderThan(REPORT_INTERVAL)) {
-                lastReportNanos = TimeMark.now();
+            if (lastReportedAt.isOlderThan(REPORT_INTERVAL)) {
+                lastReportedAt = TimeMark.now();
                 currentVms.orElse(Map.of()).values().stream()
                         .filter(vm -> unprotected.contains(vm.name()))
                         .forEach(vm -> report(vm.name() + ": " + describeRecovery(vm)));
@@ -164,6 +164,6 @@ record UpdateProgress(
     }
 
     private void report(String message) {
-        session.report(startNanos.elapsed(), message);
+        session.report(restartRequestedAt.elapsed(), message);
     }
 }

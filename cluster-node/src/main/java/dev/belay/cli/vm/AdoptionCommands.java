@@ -38,7 +38,7 @@ final class AdoptionCommands {
                         "Copy the disks and replicate them to a second server, for level component")
         private boolean mirror;
 
-        @ArgGroup private DiskSelection disks = new DiskSelection();
+        @ArgGroup private DiskSelection diskSelection = new DiskSelection();
 
         @Option(names = "--check", description = "Only check whether the VM can be adopted")
         private boolean dryRun;
@@ -47,9 +47,9 @@ final class AdoptionCommands {
         public Integer call() {
             var body =
                     ApiClient.MAPPER.createObjectNode().put("domain", domain).put("mirror", mirror);
-            (disks.useOriginalDisks ? Optional.of("original") : disks.oldDisks)
+            (diskSelection.useOriginalDisks ? Optional.of("original") : diskSelection.retainedDiskSet)
                     .ifPresent(choice -> body.put("disks", choice));
-            consumeName().ifPresent(name -> body.put("name", name));
+            consumeNameOption().ifPresent(name -> body.put("name", name));
             return run(session ->
                     awaitAndPrintResult(
                             session,
@@ -71,7 +71,7 @@ final class AdoptionCommands {
                 paramLabel = "e<N>",
                 description =
                         "Continue with the disks that Belay kept when this VM was deleted. If there are several sets, select one by its latest epoch")
-        private Optional<String> oldDisks = Optional.empty();
+        private Optional<String> retainedDiskSet = Optional.empty();
 
         @Option(
                 names = "--with-original-disks",
@@ -96,17 +96,17 @@ final class AdoptionCommands {
         }
     }
 
-    static void postAndPrintResult(Session session, String name, String action)
+    static void postAndPrintResult(Session session, String name, String pathSuffix)
             throws IOException, InterruptedException {
         awaitAndPrintResult(
-                session, session.client().openStream("POST", ApiPaths.vm(name) + action), name);
+                session, session.client().openStream("POST", ApiPaths.vm(name) + pathSuffix), name);
     }
 
-    private static void awaitAndPrintResult(Session session, BufferedReader lines, String name)
+    private static void awaitAndPrintResult(Session session, BufferedReader progressLines, String name)
             throws IOException {
-        var result = session.followToCompletion(lines, name).toJson();
+        var result = session.followToCompletion(progressLines, name).toJson();
         session.println(
-                session.json()
+                session.isJsonOutput()
                         ? result
                         : ApiClient.MAPPER.readTree(result).path("message").asText());
     }

@@ -8,24 +8,24 @@ import dev.belay.cli.common.Session;
 final class ConsoleLogPrinter {
     private ConsoleLogPrinter() {}
 
-    static void print(Session session, String vm, TextResponse console)
+    static void print(Session session, String vm, TextResponse consoleLog)
             throws InterruptedException {
-        if (session.json()) {
+        if (session.isJsonOutput()) {
             var json = ApiClient.MAPPER.createObjectNode().put("name", vm);
-            json.put("server", console.server().orElse(null));
-            session.out().println(json.put("text", console.text()));
-        } else if (console.text().isEmpty()) {
+            json.put("server", consoleLog.server().orElse(null));
+            session.out().println(json.put("text", consoleLog.text()));
+        } else if (consoleLog.text().isEmpty()) {
             session.err().println(explainEmptyLog(session, vm));
         } else {
-            session.out().print(console.text());
+            session.out().print(consoleLog.text());
         }
         session.err().flush();
         session.out().flush();
     }
 
     private static String explainEmptyLog(Session session, String vm) throws InterruptedException {
-        var details = session.client().find("/vms/" + vm).map(ApiClient.Response::body);
-        var kernelCommandLine = details.map(body -> body.path("commandLine").asText()).orElse("");
+        var vmJson = session.client().getIfExists("/vms/" + vm).map(ApiClient.Response::body);
+        var kernelCommandLine = vmJson.map(body -> body.path("commandLine").asText()).orElse("");
         return kernelCommandLine.contains("console=ttyS0")
                 ? "VM '%1$s' has no serial console output yet. To check whether it is running: belay vm show %1$s"
                         .formatted(vm)

@@ -15,31 +15,31 @@ import org.jspecify.annotations.Nullable;
 final class ConsoleRelay implements WebSocket.Listener {
     private static final int BUFFER_BYTES = 16 * 1024;
 
-    private final OutputStream fromGuest;
+    private final OutputStream localOutput;
     private final Runnable onConnected;
     private final CompletableFuture<String> closeReason = new CompletableFuture<>();
 
-    private ConsoleRelay(OutputStream fromGuest, Runnable onConnected) {
+    private ConsoleRelay(OutputStream localOutput, Runnable onConnected) {
         this.onConnected = onConnected;
-        this.fromGuest = fromGuest;
+        this.localOutput = localOutput;
     }
 
     /**
      * Relays data, and blocks until either side closes the connection.
      *
-     * @param toGuest the local input, which is read on a separate thread
+     * @param localInput the local input, which is read on a separate thread
      * @return a message for the user if the remote side ended the connection, or "" otherwise
      */
     static String run(
             ApiClient client,
             String path,
-            InputStream toGuest,
-            OutputStream fromGuest,
+            InputStream localInput,
+            OutputStream localOutput,
             Runnable onConnected)
             throws InterruptedException {
-        var relay = new ConsoleRelay(fromGuest, onConnected);
+        var relay = new ConsoleRelay(localOutput, onConnected);
         var socket = client.openWebSocket(path, relay);
-        Thread.ofVirtual().name("to-guest").start(() -> relay.send(toGuest, socket));
+        Thread.ofVirtual().name("to-guest").start(() -> relay.forwardInput(localInput, socket));
         try {
             return relay.closeReason.get();
         } catch (ExecutionException e) {
@@ -49,10 +49,10 @@ final class ConsoleRelay implements WebSocket.Listener {
         }
     }
 
-    private void send(InputStream toGuest, WebSocket socket) {
+    private void forwardInput(InputStream localInput, WebSocket socket) {
         var bytes = new byte[BUFFER_BYTES];
         try {
-            for (int count = toGuest.read(bytes); count >= 0; count = toGuest.read(bytes)) {
+            for (int count = localInput.read(bytes); count >= 0; count = localInput.read(bytes)) {
                 socket.sendBinary(ByteBuffer.wrap(bytes, 0, count), true).get();
             }
             closeReason.complete("");
@@ -69,8 +69,8 @@ final class ConsoleRelay implements WebSocket.Listener {
         var bytes = new byte[data.remaining()];
         data.get(bytes);
         try {
-            fromGuest.write(bytes);
-            fromGuest.flush();
+            localOutput.write(bytes);
+            localOutput.flush();
             socket.request(1);
         } catch (IOException e) {
             closeReason.complete("");

@@ -17,12 +17,12 @@ final class FailoverTimeline {
         var separator = "";
         for (var failover : failovers) {
             out.print(separator);
-            print(out, failover);
+            printFailover(out, failover);
             separator = System.lineSeparator();
         }
     }
 
-    private static void print(PrintWriter out, JsonNode failover) {
+    private static void printFailover(PrintWriter out, JsonNode failover) {
         var totalMillis = failover.path("totalMs");
         out.println(
                 "%s: %s, %s"
@@ -37,9 +37,9 @@ final class FailoverTimeline {
         out.println("  start  " + parseTimestamp(failover.path("startedAt").asText()));
         out.println("  cause  " + failover.path("cause").asText());
         var steps = failover.path("steps");
-        int width = 0;
+        int locationWidth = 0;
         for (var step : steps) {
-            width = Math.max(width, step.path("where").asText().length());
+            locationWidth = Math.max(locationWidth, step.path("where").asText().length());
         }
         for (var step : steps) {
             var location = step.path("where").asText();
@@ -49,7 +49,7 @@ final class FailoverTimeline {
                             .formatted(
                                     "+" + formatSeconds(step.path("afterMs").asLong()),
                                     location,
-                                    " ".repeat(width - location.length()),
+                                    " ".repeat(locationWidth - location.length()),
                                     step.path("what").asText(),
                                     durationMillis.isNull()
                                             ? ""

@@ -32,7 +32,7 @@ final class SnapshotCommands {
             })
     static final class TakeSnapshot extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
-        private String name = "";
+        private String vmName = "";
 
         @Parameters(
                 index = "1",
@@ -46,26 +46,26 @@ final class SnapshotCommands {
         @Override
         public Integer call() {
             return run(session -> {
-                var path = ApiPaths.vm(name) + "/snapshots?as=" + ApiPaths.encode(snapshot);
+                var path = ApiPaths.vm(vmName) + "/snapshots?as=" + ApiPaths.encode(snapshot);
                 if (waitUntilSaved) {
                     var completion =
                             session.followToCompletion(
-                                    session.client().openStream("POST", path), name);
+                                    session.client().openStream("POST", path), vmName);
                     session.println(
-                            session.json()
+                            session.isJsonOutput()
                                     ? completion.toJson()
                                     : "Snapshot %s of %s is saved in %s on server %s."
                                             .formatted(
                                                     snapshot,
-                                                    name,
+                                                    vmName,
                                                     completion.backupDirectory(),
                                                     completion.server()));
                 } else {
-                    session.printLine(
+                    session.printSummary(
                             session.client().startTask(path),
                             () ->
                                     "Snapshot %s of %s is taken, and is being saved. You can revert to it once that has finished: belay tasks"
-                                            .formatted(snapshot, name));
+                                            .formatted(snapshot, vmName));
                 }
             });
         }
@@ -77,7 +77,7 @@ final class SnapshotCommands {
                 arity = "0..1",
                 paramLabel = "<name>",
                 description = "VM name. Default: all VMs")
-        private Optional<String> name = Optional.empty();
+        private Optional<String> vmName = Optional.empty();
 
         @Option(
                 names = "--remove",
@@ -98,52 +98,52 @@ final class SnapshotCommands {
         @Override
         public Integer call() {
             return run(session -> {
-                var backups = new BackupList(session);
+                var backupList = new BackupList(session);
                 boolean useDeletedVms =
-                        forDeletedVms || (name.isPresent() && backups.isDeletedVm(name.get()));
+                        forDeletedVms || (vmName.isPresent() && backupList.isDeletedVmWithBackups(vmName.get()));
                 if (snapshotToRemove.isEmpty()) {
-                    backups.print(
+                    backupList.print(
                             useDeletedVms
-                                    ? backups.listForDeletedVms(name)
-                                    : listForExistingVms(backups),
+                                    ? backupList.listForDeletedVms(vmName)
+                                    : listForExistingVms(backupList),
                             true,
                             includeUnusable);
                     return;
                 }
                 var path =
-                        ApiPaths.vm(name.orElse(""))
+                        ApiPaths.vm(vmName.orElse(""))
                                 + "/backups/"
                                 + ApiPaths.encode(snapshotToRemove.get());
-                session.printLine(
+                session.printSummary(
                         useDeletedVms
-                                ? backups.remove(
-                                        findSnapshotOfDeletedVm(backups, snapshotToRemove.get()))
+                                ? backupList.remove(
+                                        findSnapshotOfDeletedVm(backupList, snapshotToRemove.get()))
                                 : session.client().sendWithoutBody("DELETE", path),
                         () -> snapshotToRemove.get() + " was removed.");
             });
         }
 
-        private List<ObjectNode> listForExistingVms(BackupList backups)
+        private List<ObjectNode> listForExistingVms(BackupList backupList)
                 throws InterruptedException {
-            if (name.isPresent()) {
-                return backups.listForVm(name.get());
+            if (vmName.isPresent()) {
+                return backupList.listForVm(vmName.get());
             }
             var rows = new ArrayList<ObjectNode>();
-            for (var vm : backups.session().client().get("/vms").body()) {
-                rows.addAll(backups.listForVm(vm.path("name").asText()));
+            for (var vm : backupList.session().client().get("/vms").body()) {
+                rows.addAll(backupList.listForVm(vm.path("name").asText()));
             }
             return rows;
         }
 
-        private ObjectNode findSnapshotOfDeletedVm(BackupList backups, String snapshot)
+        private ObjectNode findSnapshotOfDeletedVm(BackupList backupList, String snapshot)
                 throws InterruptedException {
-            var matches = BackupList.filterByName(backups.listForDeletedVms(name), snapshot);
+            var matches = BackupList.filterByName(backupList.listForDeletedVms(vmName), snapshot);
             if (matches.size() != 1) {
                 throw new CliException(
                         "Deleted VMs with this name have %d snapshots or backups named '%s'. Nothing was changed."
                                 .formatted(matches.size(), snapshot),
                         "Specify a folder from: belay vm backups %s --deleted"
-                                .formatted(name.orElseThrow()));
+                                .formatted(vmName.orElseThrow()));
             }
             return matches.getFirst();
         }
@@ -157,7 +157,7 @@ final class SnapshotCommands {
             })
     static final class Revert extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
-        private String name = "";
+        private String vmName = "";
 
         @Parameters(
                 index = "1",
@@ -172,7 +172,7 @@ final class SnapshotCommands {
                         "Return to the disks that the last revert replaced. The VM must be stopped, and its current disks are kept")
         private boolean undo;
 
-        @Spec private CommandSpec spec;
+        @Spec private CommandSpec commandSpec;
 
         @Option(
                 names = {"-y", "--yes"},
@@ -185,13 +185,13 @@ final class SnapshotCommands {
         public Integer call() {
             if (undo != snapshot.isEmpty()) {
                 throw new ParameterException(
-                        spec.commandLine(), "Specify either <snapshot> or --undo");
+                        commandSpec.commandLine(), "Specify either <snapshot> or --undo");
             }
             if (undo) {
                 return run(this::undo);
             }
             return run(session -> {
-                var vmBefore = session.client().get(ApiPaths.vm(name)).body();
+                var vmBefore = session.client().get(ApiPaths.vm(vmName)).body();
                 if (!skipConfirmation) {
                     session.confirm(confirmationPrompt(session));
                 }
@@ -199,34 +199,34 @@ final class SnapshotCommands {
                         session.client()
                                 .openStream(
                                         "POST",
-                                        ApiPaths.vm(name)
+                                        ApiPaths.vm(vmName)
                                                 + "/revert?to="
                                                 + ApiPaths.encode(snapshot)),
                         "Verifying " + snapshot);
                 session.report(
                         "Reverting %1$s to %2$s. The replaced disks are kept, and use space until you remove them (belay vm disks %1$s). To return to them: belay vm revert %1$s --undo"
-                                .formatted(name, snapshot));
+                                .formatted(vmName, snapshot));
                 boolean shouldRun = vmBefore.path("desired").asText().equals("RUNNING");
                 VmOutput.printStatus(
                         session,
                         waitOptions.awaitState(
                                 shouldRun ? VmStatus.RUNNING_STATES : WaitOptions.STOPPED_STATES,
                                 session,
-                                name,
-                                session.client().get(ApiPaths.vm(name))));
+                                vmName,
+                                session.client().get(ApiPaths.vm(vmName))));
             });
         }
 
         private String confirmationPrompt(Session session) throws InterruptedException {
             var disksToDetach =
-                    BackupList.filterByName(new BackupList(session).listForVm(name), snapshot)
+                    BackupList.filterByName(new BackupList(session).listForVm(vmName), snapshot)
                             .stream()
                             .flatMap(row -> row.path("detaches").valueStream())
                             .map(JsonNode::asText)
                             .collect(joining(", "));
             return "Power off %s and discard all changes since %s%s?"
                     .formatted(
-                            name,
+                            vmName,
                             snapshot,
                             disksToDetach.isEmpty()
                                     ? ""
@@ -235,13 +235,13 @@ final class SnapshotCommands {
 
         private void undo(Session session) throws InterruptedException {
             var response =
-                    session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "/revert");
+                    session.client().sendWithoutBody("DELETE", ApiPaths.vm(vmName) + "/revert");
             VmOutput.printWarnings(session, response.body());
-            session.printLine(
+            session.printSummary(
                     response,
                     () ->
                             "%1$s has its disks from before the revert again. To start it: belay vm start %1$s"
-                                    .formatted(name));
+                                    .formatted(vmName));
         }
     }
 
@@ -253,7 +253,7 @@ final class SnapshotCommands {
             })
     static final class Clone extends VmSubcommand {
         @Parameters(index = "0", paramLabel = "<name>", description = "VM name")
-        private String name = "";
+        private String vmName = "";
 
         @Parameters(index = "1", paramLabel = "<new-name>", description = "Name of the copy")
         private String cloneName = "";
@@ -268,18 +268,18 @@ final class SnapshotCommands {
         public Integer call() {
             return run(session -> {
                 var path =
-                        ApiPaths.vm(name)
+                        ApiPaths.vm(vmName)
                                 + "/clone?as="
                                 + ApiPaths.encode(cloneName)
                                 + sourceSnapshot
                                         .map(text -> "&from=" + ApiPaths.encode(text))
                                         .orElse("");
-                session.followToCompletion(session.client().openStream("POST", path), name);
-                session.printLine(
+                session.followToCompletion(session.client().openStream("POST", path), vmName);
+                session.printSummary(
                         session.client().get(ApiPaths.vm(cloneName)),
                         () ->
                                 "%1$s was created and is stopped. If the guest has a static IP address, it will conflict with %2$s. To start it: belay vm start %1$s"
-                                        .formatted(cloneName, name));
+                                        .formatted(cloneName, vmName));
             });
         }
     }

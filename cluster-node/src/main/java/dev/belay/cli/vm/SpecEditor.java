@@ -23,15 +23,15 @@ final class SpecEditor {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal).isPresent();
     }
 
-    static void edit(Session session, String name) throws IOException, InterruptedException {
-        var vm = session.client().get(ApiPaths.vm(name)).body();
-        var yaml = new YAMLMapper();
+    static void edit(Session session, String vmName) throws IOException, InterruptedException {
+        var vm = session.client().get(ApiPaths.vm(vmName)).body();
+        var yamlMapper = new YAMLMapper();
         // Keep these three status fields. The API uses them to recognize a specification that was
         // copied from one of its responses.
-        var status = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
+        var statusFields = vm.<ObjectNode>deepCopy().retain("state", "epoch", "explanation");
         var originalYaml =
-                yaml.writeValueAsString(editableFields(vm))
-                        + yaml.writeValueAsString(status)
+                yamlMapper.writeValueAsString(editableFields(vm))
+                        + yamlMapper.writeValueAsString(statusFields)
                                 .replaceFirst("---", "# Status. Leave these fields as they are.");
         var file = Files.writeString(Files.createTempFile("belay-vm-", ".yaml"), originalYaml);
         // Run the editor through a shell, because $VISUAL and $EDITOR may include arguments.
@@ -48,7 +48,7 @@ final class SpecEditor {
                         .waitFor();
         var recoveryHint =
                 "Your edits are in %1$s. Review them, then run: belay vm change %2$s -f %1$s"
-                        .formatted(file, name);
+                        .formatted(file, vmName);
         if (exitCode != 0) {
             throw new CliException(
                     "The editor ($EDITOR) exited with code %d. Nothing was changed."
@@ -61,14 +61,14 @@ final class SpecEditor {
             return;
         }
         try {
-            if (!editableFields(session.client().get(ApiPaths.vm(name)).body())
+            if (!editableFields(session.client().get(ApiPaths.vm(vmName)).body())
                     .equals(editableFields(vm))) {
                 throw new CliException(
                         "Someone else changed the VM while you were editing. Nothing was changed.",
                         recoveryHint);
             }
             var response =
-                    session.client().send("PUT", ApiPaths.vm(name), SpecFile.read(file.toString()));
+                    session.client().send("PUT", ApiPaths.vm(vmName), SpecFile.read(file.toString()));
             Files.delete(file);
             VmOutput.printWarnings(session, response.body());
             VmOutput.printStatus(session, response);

@@ -93,13 +93,13 @@ final class VmBackupCommand extends VmSubcommand {
             description = "With --every day: local time of day. Default: 03:00")
     private Optional<String> timeOfDay = Optional.empty();
 
-    @Spec private CommandSpec spec;
+    @Spec private CommandSpec commandSpec;
 
     @Override
     public Integer call() {
         findUsageError()
                 .ifPresent(error -> {
-                    throw new ParameterException(spec.commandLine(), error);
+                    throw new ParameterException(commandSpec.commandLine(), error);
                 });
         if (directoryToVerify.isPresent()) {
             return verify(directoryToVerify.get());
@@ -154,7 +154,7 @@ final class VmBackupCommand extends VmSubcommand {
     private void setSchedule(Session session) throws InterruptedException {
         var body = ApiClient.MAPPER.createObjectNode();
         body.put("to", targetDir).put("zone", ZoneId.systemDefault().getId());
-        keepCount.ifPresent(number -> body.put("keep", number));
+        keepCount.ifPresent(count -> body.put("keep", count));
         timeOfDay.ifPresent(time -> body.put("at", time));
         var response = session.client().send("PUT", schedulePath(), Content.json(body));
         var schedules =
@@ -181,7 +181,7 @@ final class VmBackupCommand extends VmSubcommand {
     }
 
     private void removeSchedule(Session session) throws InterruptedException {
-        session.printLine(
+        session.printSummary(
                 session.client().sendWithoutBody("DELETE", schedulePath()),
                 () ->
                         "Scheduled backups of %s are off. Existing backups are kept."
@@ -197,29 +197,29 @@ final class VmBackupCommand extends VmSubcommand {
                 ApiPaths.vm(name)
                         + "/backup?to="
                         + ApiPaths.encode(targetDir)
-                        + keepCount.map(number -> "&keep=" + number).orElse("")
-                        + series.map(text -> "&series=" + ApiPaths.encode(text)).orElse("")
+                        + keepCount.map(count -> "&keep=" + count).orElse("")
+                        + series.map(seriesName -> "&series=" + ApiPaths.encode(seriesName)).orElse("")
                         + (acceptChangedMount ? "&acceptMount=true" : "")
                         + (full ? "&full=true" : "");
         var warningPrefix = "WARNING: Backup of %s: ".formatted(name);
         var failurePrefix = "The backup failed and left no files behind: ";
-        var completion =
+        var result =
                 session.followProgress("POST", path, name, warningPrefix, failurePrefix)
                         .orElseThrow(() ->
                                 new CliException(
                                         "Lost the connection to the server that was running the backup. If an incomplete directory remains, a later backup will remove it.",
                                         "Try again. The backup can also be taken from the VM's mirror."));
         var out = session.out();
-        if (session.json()) {
-            out.println(completion.toJson());
+        if (session.isJsonOutput()) {
+            out.println(result.toJson());
             return;
         }
         out.println(
                 "%s backed up to %s on server %s."
-                        .formatted(name, completion.backupDirectory(), completion.server()));
+                        .formatted(name, result.backupDirectory(), result.server()));
         out.flush();
         // Report removals on stderr, because scripts read the new backup's name from stdout.
-        completion
+        result
                 .removedBackups()
                 .forEach(removed -> session.report("Removed the older backup " + removed));
     }

@@ -21,7 +21,7 @@ import picocli.CommandLine.Parameters;
 final class VmBackupsCommand extends VmSubcommand {
 
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "VM name")
-    private Optional<String> name = Optional.empty();
+    private Optional<String> vmName = Optional.empty();
 
     @Option(
             names = "--deleted",
@@ -31,25 +31,25 @@ final class VmBackupsCommand extends VmSubcommand {
 
     @Override
     public Integer call() {
-        if (name.isPresent() || forDeletedVms) {
+        if (vmName.isPresent() || forDeletedVms) {
             return run(session -> {
-                var backups = new BackupList(session);
-                boolean useDeletedVms = forDeletedVms || backups.isDeletedVm(name.get());
-                backups.print(
-                        useDeletedVms
-                                ? backups.listForDeletedVms(name)
-                                : backups.listForVm(name.get()),
+                var backupList = new BackupList(session);
+                boolean listsDeletedVms = forDeletedVms || backupList.isDeletedVmWithBackups(vmName.get());
+                backupList.print(
+                        listsDeletedVms
+                                ? backupList.listForDeletedVms(vmName)
+                                : backupList.listForVm(vmName.get()),
                         false,
                         false);
             });
         }
         return run(session -> {
             var response = session.client().get("/backups");
-            session.print(response, () -> print(session.out(), response.body()));
+            session.print(response, () -> printSchedules(session.out(), response.body()));
         });
     }
 
-    private static void print(PrintWriter out, JsonNode schedules) {
+    private static void printSchedules(PrintWriter out, JsonNode schedules) {
         if (schedules.isEmpty()) {
             out.println(
                     "No backups are scheduled. To schedule one: belay vm backup <name> --to <directory> --every day");

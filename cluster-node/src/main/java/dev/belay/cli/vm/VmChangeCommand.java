@@ -25,7 +25,7 @@ import picocli.CommandLine.Spec;
         })
 final class VmChangeCommand extends VmSubcommand {
 
-    @Spec private CommandSpec spec;
+    @Spec private CommandSpec commandSpec;
 
     @Parameters(
             arity = "0..1",
@@ -37,7 +37,7 @@ final class VmChangeCommand extends VmSubcommand {
             names = {"-f", "--file"},
             paramLabel = "<file>",
             description = "Complete specification, as for 'create'. Use '-' for stdin")
-    private Optional<String> file = Optional.empty();
+    private Optional<String> specFile = Optional.empty();
 
     @Option(
             names = "--memory",
@@ -105,25 +105,25 @@ final class VmChangeCommand extends VmSubcommand {
     public Integer call() {
         var fields = changedFields();
         if (fromLibvirt) {
-            if (name.isEmpty() || file.isPresent() || !fields.isEmpty()) {
+            if (name.isEmpty() || specFile.isPresent() || !fields.isEmpty()) {
                 throw new ParameterException(
-                        spec.commandLine(), "--from-libvirt takes a VM name and no other changes.");
+                        commandSpec.commandLine(), "--from-libvirt takes a VM name and no other changes.");
             }
             return run(session ->
                     AdoptionCommands.postAndPrintResult(session, name.get(), "/from-libvirt"));
         }
-        if (name.isPresent() && file.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
+        if (name.isPresent() && specFile.isEmpty() && fields.isEmpty() && SpecEditor.hasTerminal()) {
             return run(session -> SpecEditor.edit(session, name.get()));
         }
-        if (file.isPresent() == !fields.isEmpty() || (file.isEmpty() && name.isEmpty())) {
+        if (specFile.isPresent() == !fields.isEmpty() || (specFile.isEmpty() && name.isEmpty())) {
             throw new ParameterException(
-                    spec.commandLine(),
+                    commandSpec.commandLine(),
                     "Specify either -f <file>, or a VM name and the settings to change. Example: belay vm change web --memory 4096");
         }
         return run(session -> {
-            var content = file.isPresent() ? SpecFile.read(file.get()) : Content.json(fields);
+            var content = specFile.isPresent() ? SpecFile.read(specFile.get()) : Content.json(fields);
             var path = name.map(ApiPaths::vm).orElse("/vms");
-            var response = session.client().send(file.isPresent() ? "PUT" : "PATCH", path, content);
+            var response = session.client().send(specFile.isPresent() ? "PUT" : "PATCH", path, content);
             VmOutput.printWarnings(session, response.body());
             VmOutput.printStatus(session, response);
         });

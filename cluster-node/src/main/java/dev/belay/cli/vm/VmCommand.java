@@ -9,7 +9,7 @@ import dev.belay.cli.client.CliException;
 import dev.belay.cli.client.VmStatus;
 import dev.belay.cli.common.ApiCommand;
 import dev.belay.cli.common.Environment;
-import dev.belay.cli.common.LoadTable;
+import dev.belay.cli.common.UsageTable;
 import dev.belay.cli.common.Session;
 import dev.belay.cli.common.TextTable;
 import java.util.List;
@@ -96,7 +96,7 @@ public final class VmCommand extends ApiCommand {
      * Validates the optional value of {@code --with-old-disks}, which is an epoch (VM instance
      * number). Without validation, a file name after the option would be taken as that value.
      */
-    static final class EpochConverter implements ITypeConverter<String> {
+    static final class OldDisksConverter implements ITypeConverter<String> {
         @Override
         public String convert(String text) {
             if (text.matches("new|kept|e[0-9]{1,18}")) {
@@ -137,7 +137,7 @@ public final class VmCommand extends ApiCommand {
                             fallbackValue = "kept",
                             defaultValue = "new",
                             paramLabel = "e<N>",
-                            converter = EpochConverter.class,
+                            converter = OldDisksConverter.class,
                             description =
                                     "Reuse the mirrored disks of the last deleted VM with this name. If several left disks behind, select one by its latest epoch")
                     String oldDisks,
@@ -146,7 +146,7 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "<name>",
                             description =
                                     "Reuse the mirrored disks of a deleted VM with another name. Use this to rename a VM")
-                    Optional<String> previousVmName,
+                    Optional<String> deletedVmName,
             @Option(
                             names = "--if-missing",
                             description =
@@ -159,7 +159,7 @@ public final class VmCommand extends ApiCommand {
                             + !noStart
                             + (ifMissing ? "&ifMissing=true" : "")
                             + (oldDisks.equals("new") ? "" : "&disks=" + ApiPaths.encode(oldDisks))
-                            + previousVmName.map(vm -> "&of=" + ApiPaths.encode(vm)).orElse("");
+                            + deletedVmName.map(vm -> "&of=" + ApiPaths.encode(vm)).orElse("");
             var response =
                     session.client()
                             .send(
@@ -176,18 +176,18 @@ public final class VmCommand extends ApiCommand {
             if (!response.body().isArray()) {
                 VmOutput.printStatus(
                         session,
-                        awaitCreated(response.body(), waitOptions, noStart, session, response));
+                        awaitDesiredState(response.body(), waitOptions, noStart, session, response));
                 return;
             }
             var results = ApiClient.MAPPER.createArrayNode();
             for (var vm : vms) {
                 var vmResponse =
-                        new Response(response.status(), vm.toString(), vm, response.isCurrent());
-                results.add(awaitCreated(vm, waitOptions, noStart, session, vmResponse).body());
+                        new Response(response.status(), vm.toString(), vm, response.isUpToDate());
+                results.add(awaitDesiredState(vm, waitOptions, noStart, session, vmResponse).body());
             }
             session.print(
                     new Response(
-                            response.status(), results.toString(), results, response.isCurrent()),
+                            response.status(), results.toString(), results, response.isUpToDate()),
                     () -> results.forEach(vm -> session.println(VmOutput.statusLine(vm))));
         });
     }
@@ -196,7 +196,7 @@ public final class VmCommand extends ApiCommand {
      * Waits for the VM to reach its desired state. With {@code --if-missing}, the VM may already
      * exist and be stopped.
      */
-    private static Response awaitCreated(
+    private static Response awaitDesiredState(
             JsonNode vm,
             WaitOptions waitOptions,
             boolean noStart,
@@ -234,7 +234,7 @@ public final class VmCommand extends ApiCommand {
     @Command(description = "Show a VM's CPU, memory, disk and network load.")
     int load(
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
-            @Mixin LoadTable table) {
+            @Mixin UsageTable table) {
         return connection.run(session -> table.print(session, ApiPaths.vm(name)));
     }
 
@@ -249,7 +249,7 @@ public final class VmCommand extends ApiCommand {
             @Mixin WaitOptions waitOptions) {
         var query = bootDrive.map(name -> "?bootFrom=" + ApiPaths.encode(name)).orElse("");
         return connection.run(session ->
-                selection.forEach(
+                selection.sendToEach(
                         session,
                         name ->
                                 session.client()
@@ -276,7 +276,7 @@ public final class VmCommand extends ApiCommand {
                     boolean kill,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session ->
-                selection.forEach(
+                selection.sendToEach(
                         session,
                         name ->
                                 session.client()
@@ -337,7 +337,7 @@ public final class VmCommand extends ApiCommand {
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Mixin WaitOptions waitOptions) {
         return connection.run(session -> {
-            var oldPrimary = session.client().find(ApiPaths.vm(name)).map(VmCommand::primaryServer);
+            var oldPrimary = session.client().getIfExists(ApiPaths.vm(name)).map(VmCommand::primaryServer);
             var response =
                     session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
             // The queried node may lag behind, so also wait for the primary to change.
@@ -436,17 +436,17 @@ public final class VmCommand extends ApiCommand {
             @Parameters(paramLabel = "<name>", description = NAME_HELP) String name,
             @Option(names = "--force", description = "Power off the VM first if it is running")
                     boolean force,
-            @Mixin DeleteBackupOptions backupOptions) {
+            @Mixin BackupCleanupOptions backupOptions) {
         return connection.run(session -> {
             var snapshots = backupOptions.snapshotsToRemove(session, name);
             var mirroredVm =
-                    session.client().find(ApiPaths.vm(name)).filter(VmCommand::hasMirroredDisk);
+                    session.client().getIfExists(ApiPaths.vm(name)).filter(VmCommand::hasMirroredDisk);
             var response =
                     session.client()
                             .sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=" + force);
             VmOutput.printWarnings(session, response.body());
             if (isDeleted(response)) {
-                session.printLine(response, () -> name + ": deleted.");
+                session.printSummary(response, () -> name + ": deleted.");
             } else {
                 VmOutput.printStatus(session, response);
             }
@@ -500,10 +500,10 @@ public final class VmCommand extends ApiCommand {
             // Failed starts are not listed as failovers, so also show the status of a VM that keeps
             // failing to start.
             var failingVm =
-                    session.json()
+                    session.isJsonOutput()
                             ? Optional.<Response>empty()
                             : session.client()
-                                    .find(ApiPaths.vm(name))
+                                    .getIfExists(ApiPaths.vm(name))
                                     .filter(vm -> vm.body().path("failures").asInt() > 0);
             session.print(
                     response,

@@ -31,13 +31,13 @@ import picocli.CommandLine.Parameters;
 final class VmDisksCommand extends VmSubcommand {
 
     @Parameters(arity = "0..1", paramLabel = "<name>", description = "Filter by VM name")
-    private Optional<String> name = Optional.empty();
+    private Optional<String> vmFilter = Optional.empty();
 
     @Option(names = "--server", paramLabel = "<server>", description = "Filter by server")
-    private Optional<String> server = Optional.empty();
+    private Optional<String> serverFilter = Optional.empty();
 
     @Option(names = "--disk", paramLabel = "<disk>", description = "Filter by disk name")
-    private Optional<String> disk = Optional.empty();
+    private Optional<String> diskFilter = Optional.empty();
 
     @Option(
             names = "--remove",
@@ -58,11 +58,11 @@ final class VmDisksCommand extends VmSubcommand {
                             .filter(this::matchesFilters)
                             .toList();
             if (remove) {
-                remove(
+                removeFiles(
                         session,
                         files.stream().filter(file -> file.path("free").asBoolean()).toList());
             } else {
-                session.print(withFiles(response, files), () -> print(session, files));
+                session.print(withFiles(response, files), () -> printFiles(session, files));
             }
             for (var unreachableServer : response.body().path("silent")) {
                 session.err()
@@ -76,16 +76,16 @@ final class VmDisksCommand extends VmSubcommand {
     private static Response withFiles(Response response, List<JsonNode> files) {
         var body = response.body().<ObjectNode>deepCopy();
         body.putArray("disks").addAll(files);
-        return new Response(response.status(), body.toString(), body, response.isCurrent());
+        return new Response(response.status(), body.toString(), body, response.isUpToDate());
     }
 
     private boolean matchesFilters(JsonNode file) {
-        return name.map(file.path("vm").asText()::equals).orElse(true)
-                && server.map(file.path("server").asText()::equals).orElse(true)
-                && disk.map(file.path("disk").asText()::equals).orElse(true);
+        return vmFilter.map(file.path("vm").asText()::equals).orElse(true)
+                && serverFilter.map(file.path("server").asText()::equals).orElse(true)
+                && diskFilter.map(file.path("disk").asText()::equals).orElse(true);
     }
 
-    private static void print(Session session, List<JsonNode> files) {
+    private static void printFiles(Session session, List<JsonNode> files) {
         if (files.isEmpty()) {
             session.println("No matching disk files.");
             return;
@@ -106,20 +106,20 @@ final class VmDisksCommand extends VmSubcommand {
                 "explanation");
     }
 
-    private void remove(Session session, List<JsonNode> files)
+    private void removeFiles(Session session, List<JsonNode> files)
             throws IOException, InterruptedException {
         if (files.isEmpty()) {
             session.println(
-                    session.json() ? "[]" : "Nothing to remove: no matching file is orphaned.");
+                    session.isJsonOutput() ? "[]" : "Nothing to remove: no matching file is orphaned.");
             return;
         }
-        if (session.json() && !skipConfirmation) {
+        if (session.isJsonOutput() && !skipConfirmation) {
             throw new CliException(
                     "Nothing was removed: --json cannot prompt for confirmation.",
                     "Review the files without --remove, then run the command again with --yes.");
         }
-        if (!session.json()) {
-            print(session, files);
+        if (!session.isJsonOutput()) {
+            printFiles(session, files);
             session.out().flush();
         }
         if (!skipConfirmation && !confirmRemoval(session, files.size())) {
@@ -131,11 +131,11 @@ final class VmDisksCommand extends VmSubcommand {
             var server = file.path("server").asText();
             var query = "?server=" + ApiPaths.encode(server) + "&path=" + ApiPaths.encode(path);
             removed.add(session.client().sendWithoutBody("DELETE", "/disks" + query).body());
-            if (!session.json()) {
+            if (!session.isJsonOutput()) {
                 session.println("Removed %s on %s.".formatted(path, server));
             }
         }
-        if (session.json()) {
+        if (session.isJsonOutput()) {
             session.out().println(removed);
         }
     }

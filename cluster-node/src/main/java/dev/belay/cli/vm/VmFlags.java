@@ -101,14 +101,14 @@ final class VmFlags {
         iso.ifPresent(text ->
                 spec.putArray("cdroms").addObject().put("name", "install").put("image", text));
         for (var network : networks) {
-            var parts = network.split(":", 2);
+            var bridgeAndVlan = network.split(":", 2);
             var nic =
                     spec.withArrayProperty("nics")
                             .addObject()
-                            .put("bridge", parts[0])
+                            .put("bridge", bridgeAndVlan[0])
                             .put("model", isWindows ? "e1000e" : "virtio");
-            if (parts.length == 2) {
-                nic.put("vlan", parts[1]);
+            if (bridgeAndVlan.length == 2) {
+                nic.put("vlan", bridgeAndVlan[1]);
             }
         }
         return ApiClient.Content.json(spec);

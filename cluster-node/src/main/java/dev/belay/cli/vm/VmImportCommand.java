@@ -65,7 +65,7 @@ final class VmImportCommand extends VmSubcommand {
 
     @Override
     public Integer call() {
-        name = consumeName();
+        name = consumeNameOption();
         return run(this::importVms);
     }
 
@@ -74,7 +74,7 @@ final class VmImportCommand extends VmSubcommand {
                 printOnly
                         ? session.client().post("/imports?dryRun=true", requestBody()).body()
                         : runImport(session);
-        if (session.json()) {
+        if (session.isJsonOutput()) {
             session.println(result.toString());
             return;
         }

@@ -68,7 +68,7 @@ final class VmOutput {
     }
 
     static void printStatus(Session session, Response response) {
-        session.printLine(response, () -> statusLine(response.body()));
+        session.printSummary(response, () -> statusLine(response.body()));
     }
 
     static String statusLine(JsonNode vm) {

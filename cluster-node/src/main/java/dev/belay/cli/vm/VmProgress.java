@@ -13,49 +13,49 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Polls a VM until it reaches a target state, and reports each change on stderr. */
-record VmProgress(Session session, String name, WaitLimit limit) {
+record VmProgress(Session session, String vmName, WaitLimit limit) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
     private static final Duration REPORT_INTERVAL = Duration.ofSeconds(10);
 
     /** Blocks until the VM is in one of the states and the additional condition holds. */
     Response awaitState(Set<String> targetStates, Predicate<Response> condition)
             throws InterruptedException {
-        var startNanos = TimeMark.now();
+        var start = TimeMark.now();
         var lastExplanation = "";
-        var lastReportedAt = Duration.ZERO;
+        var elapsedAtLastReport = Duration.ZERO;
         while (true) {
-            var response = session.client().find(ApiPaths.vm(name)).orElseThrow(this::deletedError);
+            var response = session.client().getIfExists(ApiPaths.vm(vmName)).orElseThrow(this::deletedError);
             var vm = VmStatus.of(response.body());
             var state = vm.state();
-            var explanation = (response.isCurrent() ? "" : "(not current) ") + vm.explanation();
+            var explanation = (response.isUpToDate() ? "" : "(not current) ") + vm.explanation();
             // A possibly stale response must not end the wait.
-            if (targetStates.contains(state) && condition.test(response) && response.isCurrent()) {
+            if (targetStates.contains(state) && condition.test(response) && response.isUpToDate()) {
                 return response;
             }
-            var elapsed = startNanos.elapsed();
+            var elapsed = start.elapsed();
             boolean isCopying = response.body().hasNonNull("transfer");
             // While data is being copied, the numbers in the explanation change with every poll. Do
             // not report that as a change.
             var normalizedExplanation =
                     isCopying ? explanation.replaceAll("[0-9.]+", "") : explanation;
             boolean hasChanged = !normalizedExplanation.equals(lastExplanation);
-            if (hasChanged || elapsed.minus(lastReportedAt).compareTo(REPORT_INTERVAL) >= 0) {
+            if (hasChanged || elapsed.minus(elapsedAtLastReport).compareTo(REPORT_INTERVAL) >= 0) {
                 lastExplanation = normalizedExplanation;
-                lastReportedAt = elapsed;
+                elapsedAtLastReport = elapsed;
                 var detail = hasChanged || isCopying ? ". " + explanation : ", still waiting";
-                session.report(elapsed, name + ": " + state + detail);
+                session.report(elapsed, vmName + ": " + state + detail);
             }
             if (limit.isExceeded(elapsed, isCopying)) {
                 long seconds = limit.seconds();
                 throw new CliException(
                         "VM '%s' did not reach state %s within %d s. Its state is %s: %s"
                                 .formatted(
-                                        name,
+                                        vmName,
                                         mainTargetState(targetStates),
                                         seconds,
                                         state,
                                         explanation),
-                        "The request remains in effect. To check progress: belay vm show " + name);
+                        "The request remains in effect. To check progress: belay vm show " + vmName);
             }
             Thread.sleep(POLL_INTERVAL);
         }
@@ -71,6 +71,6 @@ record VmProgress(Session session, String name, WaitLimit limit) {
 
     private CliException deletedError() {
         return new CliException(
-                "VM '%s' no longer exists.".formatted(name), "To see who deleted it: belay events");
+                "VM '%s' no longer exists.".formatted(vmName), "To see who deleted it: belay events");
     }
 }

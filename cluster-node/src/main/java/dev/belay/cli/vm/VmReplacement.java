@@ -12,7 +12,7 @@ import java.time.Duration;
  * disks stay on the servers.
  */
 record VmReplacement(Session session, String name) {
-    private static final Duration TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration DELETE_TIMEOUT = Duration.ofMinutes(2);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
     interface VmCreator {
@@ -22,8 +22,8 @@ record VmReplacement(Session session, String name) {
     Response replaceWith(VmCreator creator) throws InterruptedException {
         session.report("Powering off and replacing %s.".formatted(name));
         session.client().sendWithoutBody("DELETE", ApiPaths.vm(name) + "?force=true");
-        var deadline = TimeMark.after(TIMEOUT);
-        while (session.client().find(ApiPaths.vm(name)).isPresent()) {
+        var deadline = TimeMark.after(DELETE_TIMEOUT);
+        while (session.client().getIfExists(ApiPaths.vm(name)).isPresent()) {
             if (deadline.hasPassed()) {
                 throw new CliException(
                         "The VM '%s' is still being deleted, so the backup was not restored."

@@ -78,8 +78,8 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     private void restore(Session session) throws InterruptedException {
-        var backup = BackupVerifier.open(directory);
-        if (!backup.isBackup()) {
+        var backup = BackupVerifier.requireReadable(directory);
+        if (!backup.looksLikeBackup()) {
             throw new CliException(
                     "There is no backup in %s: it has no vm.json.".formatted(directory),
                     "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
@@ -93,7 +93,7 @@ final class VmRestoreCommand extends VmSubcommand {
         var existingVm =
                 name.isBlank()
                         ? Optional.<Response>empty()
-                        : session.client().find(ApiPaths.vm(name));
+                        : session.client().getIfExists(ApiPaths.vm(name));
         if (existingVm.isPresent() && !replace) {
             throw nameTakenError(name);
         }
@@ -107,25 +107,25 @@ final class VmRestoreCommand extends VmSubcommand {
             rejectIfFromOtherCluster(session, backup, name);
         }
         try (var _ = new BackupPin(session, backup.path())) {
-            restore(session, backup, name, existingVm.isPresent());
+            verifyAndRestore(session, backup, name, existingVm.isPresent());
         }
     }
 
-    private void restore(Session session, BackupDirectory backup, String name, boolean vmExists)
+    private void verifyAndRestore(Session session, BackupDirectory backup, String name, boolean vmExists)
             throws InterruptedException {
         verify(session, backup);
         var spec = buildSpec(session, backup);
-        var path = "/vms?start=" + !noStart;
+        var apiPath = "/vms?start=" + !noStart;
         Response response;
         if (vmExists) {
-            create(session, "/vms?dryRun=true", spec);
+            createVm(session, "/vms?dryRun=true", spec);
             if (backup.manifest().isEmpty()) {
                 ImageReadCheck.verify(backup, session.err());
             }
             response =
-                    new VmReplacement(session, name).replaceWith(() -> create(session, path, spec));
+                    new VmReplacement(session, name).replaceWith(() -> createVm(session, apiPath, spec));
         } else {
-            response = create(session, path, spec);
+            response = createVm(session, apiPath, spec);
         }
         session.err().println("Created %s from the backup %s.".formatted(name, backup.path()));
         VmOutput.printWarnings(session, response.body());
@@ -150,7 +150,7 @@ final class VmRestoreCommand extends VmSubcommand {
             Session session, BackupDirectory backup, String name) throws InterruptedException {
         var clusterId =
                 session.client()
-                        .find("/cluster/version")
+                        .getIfExists("/cluster/version")
                         .map(response -> response.body().path("clusterId").textValue());
         var backupClusterId = backup.origin().map(BackupManifest.Origin::clusterId);
         if (clusterId.isPresent()
@@ -182,10 +182,10 @@ final class VmRestoreCommand extends VmSubcommand {
         }
     }
 
-    private Response create(Session session, String path, ObjectNode spec)
+    private Response createVm(Session session, String apiPath, ObjectNode spec)
             throws InterruptedException {
         try {
-            return session.client().post(path, spec);
+            return session.client().post(apiPath, spec);
         } catch (CliException e) {
             if (e.code().equals("name-taken")) {
                 throw nameTakenError(spec.path("name").asText());
@@ -196,7 +196,7 @@ final class VmRestoreCommand extends VmSubcommand {
             // The error may be caused by an ISO that no longer exists, so retry with empty CD
             // drives.
             if (BackupDirectory.ejectIsos(spec)) {
-                var response = create(session, path, spec);
+                var response = createVm(session, apiPath, spec);
                 session.err()
                         .println(
                                 "WARNING: The VM was restored with empty CD drives. "
@@ -267,7 +267,7 @@ final class VmRestoreCommand extends VmSubcommand {
     private ObjectNode buildSpec(Session session, BackupDirectory backup) {
         // Update the image paths, because the backup may have been moved or mounted elsewhere.
         var spec =
-                backup.withImages(
+                backup.specWithImagePaths(
                         editedSpecFile
                                 .map(VmRestoreCommand::readSpec)
                                 .or(backup::specification)
@@ -295,7 +295,7 @@ final class VmRestoreCommand extends VmSubcommand {
                                 .println(
                                         "WARNING: This guest's network may be bound to its old MAC address. If it has no network, restore it with --keep-macs, or with -f and a new cloudInit.instance.");
                     }
-                    BackupDirectory.rename(spec, name, keepMacs);
+                    BackupDirectory.renameVmInSpec(spec, name, keepMacs);
                 });
         return spec;
     }

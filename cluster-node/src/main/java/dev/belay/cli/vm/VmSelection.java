@@ -33,7 +33,7 @@ final class VmSelection {
      * Sends the request for every VM before handling any response. A failed request does not affect
      * the other VMs; the last failure is thrown at the end.
      */
-    void forEach(Session session, Request request, ResponseHandler handler)
+    void sendToEach(Session session, Request request, ResponseHandler handler)
             throws InterruptedException {
         Map<String, Response> responses = new LinkedHashMap<>();
         CliException lastFailure = null;
@@ -79,14 +79,14 @@ final class VmSelection {
         var dependenciesByVm = new LinkedHashMap<String, JsonNode>();
         vms.forEach(vm -> dependenciesByVm.put(vm.path("name").asText(), vm.path("after")));
         var ordered = new ArrayList<String>();
-        List.copyOf(dependenciesByVm.keySet()).forEach(vm -> visit(vm, dependenciesByVm, ordered));
+        List.copyOf(dependenciesByVm.keySet()).forEach(vm -> addAfterDependencies(vm, dependenciesByVm, ordered));
         return ordered;
     }
 
-    private static void visit(String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
+    private static void addAfterDependencies(String vm, Map<String, JsonNode> unvisited, List<String> ordered) {
         var dependencies = unvisited.remove(vm);
         if (dependencies != null) {
-            dependencies.forEach(dependency -> visit(dependency.asText(), unvisited, ordered));
+            dependencies.forEach(dependency -> addAfterDependencies(dependency.asText(), unvisited, ordered));
             ordered.add(vm);
         }
     }

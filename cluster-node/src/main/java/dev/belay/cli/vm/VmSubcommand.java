@@ -12,9 +12,9 @@ import picocli.CommandLine.ParentCommand;
 abstract class VmSubcommand implements Callable<Integer> {
     @ParentCommand private VmCommand parent;
 
-    /** See {@link ConnectionOptions#consumeName}. */
-    final Optional<String> consumeName() {
-        return parent.connection.consumeName();
+    /** See {@link ConnectionOptions#consumeNameOption}. */
+    final Optional<String> consumeNameOption() {
+        return parent.connection.consumeNameOption();
     }
 
     final int run(ConnectionOptions.SessionAction action) {

@@ -23,7 +23,7 @@ final class VmTerminalCommand extends VmSubcommand {
     private static final int DETACH_KEY = 0x1d;
 
     @Parameters(paramLabel = "<name>", description = "VM name")
-    private String name;
+    private String vmName;
 
     @Override
     public Integer call() {
@@ -34,10 +34,10 @@ final class VmTerminalCommand extends VmSubcommand {
                             session.err()
                                     .printf(
                                             "Attached to the serial console of %s. Press Ctrl-] to detach.\r%n",
-                                            name)
+                                            vmName)
                                     .flush();
-            var savedSettings = stty("-g").strip();
-            if (!savedSettings.isEmpty()) {
+            var savedTtySettings = stty("-g").strip();
+            if (!savedTtySettings.isEmpty()) {
                 stty("raw", "-echo");
             }
             String closeReason;
@@ -45,13 +45,13 @@ final class VmTerminalCommand extends VmSubcommand {
                 closeReason =
                         ConsoleRelay.run(
                                 session.client(),
-                                ApiPaths.vm(name) + "/console/stream",
+                                ApiPaths.vm(vmName) + "/console/stream",
                                 new DetachableInput(System.in),
                                 System.out,
                                 printAttachedNotice);
             } finally {
-                if (!savedSettings.isEmpty()) {
-                    stty(savedSettings);
+                if (!savedTtySettings.isEmpty()) {
+                    stty(savedTtySettings);
                 }
             }
             session.err().println();
@@ -64,10 +64,10 @@ final class VmTerminalCommand extends VmSubcommand {
 
     /** Runs stty and returns its output, or "" if standard input is not a terminal. */
     private static String stty(String... args) throws IOException, InterruptedException {
-        var process =
+        var tool =
                 Tool.of(Stream.concat(Stream.of("stty"), Stream.of(args)).toList())
                         .withRedirects(Redirect.INHERIT, Redirect.PIPE, Redirect.DISCARD);
-        var result = process.start().finish();
+        var result = tool.start().awaitResult();
         return result.isSuccess() ? result.output() : "";
     }
 

@@ -36,7 +36,7 @@ final class VmVerifyCommand extends VmSubcommand {
     }
 
     private void verify(Session session) throws IOException, InterruptedException {
-        var completion =
+        var finalProgress =
                 session.followProgress(
                                 "POST",
                                 ApiPaths.vm(name) + "/verify?repair=" + !noRepair,
@@ -47,14 +47,14 @@ final class VmVerifyCommand extends VmSubcommand {
                                 new CliException(
                                         "Lost the connection to the server that was verifying the disks.",
                                         "Try again."));
-        var result = ApiClient.MAPPER.readTree(completion.toJson());
+        var result = ApiClient.MAPPER.readTree(finalProgress.toJson());
         var differingBytesByDisk = result.path("differingBytes");
         boolean repaired = result.path("repaired").asBoolean();
         hasUnrepairedDifferences =
                 !repaired
                         && differingBytesByDisk.valueStream().anyMatch(bytes -> bytes.asLong() > 0);
-        if (session.json()) {
-            session.println(completion.toJson());
+        if (session.isJsonOutput()) {
+            session.println(finalProgress.toJson());
             return;
         }
         for (var disk : differingBytesByDisk.properties()) {
@@ -63,7 +63,7 @@ final class VmVerifyCommand extends VmSubcommand {
                     "Disk '%s': the copies on %s and %s %s."
                             .formatted(
                                     disk.getKey(),
-                                    completion.server(),
+                                    finalProgress.server(),
                                     result.path("peer").asText(),
                                     bytes == 0
                                             ? "are identical"
@@ -72,12 +72,12 @@ final class VmVerifyCommand extends VmSubcommand {
         if (repaired) {
             session.println(
                     "Repaired from the copy on %s. Check both servers' drives and memory."
-                            .formatted(completion.server()));
+                            .formatted(finalProgress.server()));
         } else if (hasUnrepairedDifferences) {
             session.println(
                     noRepair
                             ? "Nothing was changed. To repair from the copy on %s, run: belay vm verify %s"
-                                    .formatted(completion.server(), name)
+                                    .formatted(finalProgress.server(), name)
                             : "The resync has not completed. See: belay vm show " + name);
         }
     }

@@ -31,41 +31,41 @@ final class WaitOptions {
                             + ", extended to cover copying disks or memory, and the guest's shutdown timeout")
     @Nullable Integer timeoutSeconds;
 
-    private int defaultSeconds = DEFAULT_TIMEOUT_SECONDS;
+    private int defaultTimeoutSeconds = DEFAULT_TIMEOUT_SECONDS;
 
     /**
      * Waits until the VM is stopped. The default timeout allows for a guest that fails to shut down
      * and has to be killed.
      */
-    Response awaitStopped(Session session, String name, Response initialResponse)
+    Response awaitStopped(Session session, String vmName, Response initialResponse)
             throws InterruptedException {
-        return awaitStateAfterShutdown(STOPPED_STATES, session, name, initialResponse);
+        return awaitStateAfterShutdown(STOPPED_STATES, session, vmName, initialResponse);
     }
 
     Response awaitStateAfterShutdown(
-            Set<String> states, Session session, String name, Response initialResponse)
+            Set<String> states, Session session, String vmName, Response initialResponse)
             throws InterruptedException {
-        defaultSeconds =
+        defaultTimeoutSeconds =
                 Math.max(
                         DEFAULT_TIMEOUT_SECONDS,
                         initialResponse.body().path("shutdownSeconds").asInt() + 30);
-        return awaitState(states, session, name, initialResponse);
+        return awaitState(states, session, vmName, initialResponse);
     }
 
-    Response awaitState(Set<String> states, Session session, String name, Response initialResponse)
+    Response awaitState(Set<String> states, Session session, String vmName, Response initialResponse)
             throws InterruptedException {
-        return awaitState(states, _ -> true, session, name, initialResponse);
+        return awaitState(states, _ -> true, session, vmName, initialResponse);
     }
 
     Response awaitState(
             Set<String> states,
             Predicate<Response> condition,
             Session session,
-            String name,
+            String vmName,
             Response initialResponse)
             throws InterruptedException {
         return wait
-                ? new VmProgress(session, name, new WaitLimit(timeoutSeconds, defaultSeconds))
+                ? new VmProgress(session, vmName, new WaitLimit(timeoutSeconds, defaultTimeoutSeconds))
                         .awaitState(states, condition)
                 : initialResponse;
     }

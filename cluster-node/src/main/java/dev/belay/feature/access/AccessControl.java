@@ -43,14 +43,14 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     }
 
     @Override
-    public Route guard(
+    public Route authorize(
             HttpRequest request,
             Optional<Operation> operation,
             Function<HttpRequest, Route> handler) {
         if (operation.filter(Operation::isPublic).isPresent()) {
             // Public GET requests, such as the health check, are served under any host name.
             return request.method().equals(HttpMethods.GET)
-                    ? handler.apply(Reauthentication.attachCheck(request, () -> isTrusted(request)))
+                    ? handler.apply(Reauthentication.attachCheck(request, () -> isAuthenticatedAndSameSite(request)))
                     : crossSiteRefusal(request)
                             .map(problem -> completeWithProblem(request, problem))
                             .orElseGet(() -> handler.apply(request));
@@ -61,7 +61,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                 .orElseGet(() ->
                         completeWithProblem(
                                 request,
-                                authenticator.refusal(request),
+                                authenticator.unauthenticatedError(request),
                                 RawHeader.create("WWW-Authenticate", "Bearer")));
     }
 
@@ -76,7 +76,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                                 permissionRefusal(request, caller, requestedOperation)))
                 .map(problem -> completeWithProblem(request, problem))
                 .orElseGet(() ->
-                        operation.isPresent() || caller.isRoot()
+                        operation.isPresent() || caller.isUnrestricted()
                                 ? withRateLimit(
                                         request, () -> handler.apply(attachCaller(caller, request)))
                                 : handler.apply(request));
@@ -106,7 +106,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     }
 
     /** Returns whether the request is authenticated and passes the cross-site check. */
-    private boolean isTrusted(HttpRequest request) {
+    private boolean isAuthenticatedAndSameSite(HttpRequest request) {
         return authenticator.authenticate(request).isPresent()
                 && crossSiteRefusal(request).isEmpty();
     }
@@ -114,14 +114,14 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     /** Returns why the caller may not perform the operation, or empty if it is permitted. */
     private static Optional<Problem> permissionRefusal(
             HttpRequest request, Caller caller, Operation operation) {
-        if (caller.isRoot()) {
+        if (caller.isUnrestricted()) {
             return Optional.empty();
         }
         var requiredRole = operation.role().orElseThrow();
         var permissions = caller.permissions();
         if (!permissions.role().includes(requiredRole)) {
             if (caller.isAnonymousViewer()) {
-                return Optional.of(Authenticator.accountsNotLoaded());
+                return Optional.of(Authenticator.accountsNotLoadedError());
             }
             return Optional.of(
                     Caller.forbidden(
@@ -148,12 +148,12 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
      * Limits the rate of GET requests. Other methods always pass, so that a client's polling loop
      * cannot block an operator's command.
      */
-    private Route withRateLimit(HttpRequest request, Supplier<Route> routes) {
+    private Route withRateLimit(HttpRequest request, Supplier<Route> route) {
         return !request.method().equals(HttpMethods.GET) || rateLimiter.tryAcquire()
-                ? routes.get()
+                ? route.get()
                 : completeWithProblem(
                         request,
-                        rateLimiter.tooManyRequests(),
+                        rateLimiter.tooManyRequestsProblem(),
                         RawHeader.create("Retry-After", "1"));
     }
 
@@ -165,6 +165,6 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     private Optional<Problem> crossSiteRefusal(HttpRequest request) {
         return authenticator.hasValidAuthorizationHeader(request)
                 ? Optional.empty()
-                : crossSiteCheck.refusal(request);
+                : crossSiteCheck.findProblem(request);
     }
 }

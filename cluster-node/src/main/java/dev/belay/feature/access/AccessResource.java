@@ -36,7 +36,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 public record AccessResource(ApiContext api, AccountStore store) implements Resource {
     private static final String NAME_FORMAT =
             "1 to 40 characters (a-z, 0-9, '.' or '-'), starting with a letter";
-    private static final String VM_PATTERN_FORMAT = "a VM name or a wildcard pattern like 'web*'";
+    private static final String VM_GLOB_FORMAT = "a VM name or a wildcard pattern like 'web*'";
     private static final int MAX_NAME_LENGTH = 40;
 
     /**
@@ -57,7 +57,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                     user.permissions().role(),
                     user.permissions().vms(),
                     user.invitation().map(Accounts.Credential::expiresAt),
-                    user.logins().stream()
+                    user.sessions().stream()
                             .filter(login -> login.expiresAt().isAfter(now))
                             .map(login -> new LoginView(login.name(), login.expiresAt()))
                             .toList());
@@ -120,25 +120,25 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         routes.on("listTokens", this::listTokens);
         routes.on("addUser", this::addUser);
         routes.on("issueToken", this::issueToken);
-        routes.onNamed("resetPassword", this::resetPassword);
-        routes.onNamed("removeUser", this::removeUser);
-        routes.onNamed("removeToken", this::removeToken);
+        routes.onWithPathParameter("resetPassword", this::resetPassword);
+        routes.onWithPathParameter("removeUser", this::removeUser);
+        routes.onWithPathParameter("removeToken", this::removeToken);
     }
 
     private HttpResponse listUsers(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var now = Instant.now();
         return api.respondWith(
                 store.accounts().users().stream().map(user -> UserView.of(user, now)).toList());
     }
 
     private HttpResponse listTokens(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return api.respondWith(store.accounts().tokens().stream().map(TokenView::of).toList());
     }
 
     private HttpResponse addUser(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var invitationCode = Secrets.newInvitationCode();
         var command =
                 RequestBody.read(
@@ -162,7 +162,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     private HttpResponse resetPassword(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var invitationCode = Secrets.newInvitationCode();
         var accounts =
                 submit(
@@ -184,7 +184,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     private HttpResponse issueToken(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var token = Secrets.newToken();
         var command =
                 RequestBody.read(
@@ -203,7 +203,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                                                         .MAX_TOKEN_LIFETIME
                                                                         .toSeconds(),
                                                         Optional.empty())),
-                                        Secrets.secretHash(token)));
+                                        Secrets.hashSecret(token)));
         submit(Caller.of(request), "create token " + command.name(), "/api/v1/tokens", command);
         return Responses.json(
                 201,
@@ -216,7 +216,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     private HttpResponse removeUser(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         submit(
                 Caller.of(request),
                 "remove user " + FieldReader.toDisplayText(name),
@@ -226,7 +226,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
     }
 
     private HttpResponse removeToken(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         submit(
                 Caller.of(request),
                 "remove token " + FieldReader.toDisplayText(name),
@@ -259,7 +259,7 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                                         element.field(),
                                         "expected %s, but got '%s'"
                                                 .formatted(
-                                                        VM_PATTERN_FORMAT,
+                                                        VM_GLOB_FORMAT,
                                                         FieldReader.toDisplayText(glob)));
                                 return Optional.<String>empty();
                             }
@@ -283,13 +283,13 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
         return api.reader().nodes().stream()
                 .filter(node -> node.name().equals(api.reader().readiness().node()))
                 .map(node ->
-                        node.api().isEmpty()
+                        node.apiUrl().isEmpty()
                                 ? "%s://%s:%d"
                                         .formatted(
                                                 api.endpoint().scheme(),
                                                 node.address(),
                                                 api.endpoint().port())
-                                : node.api())
+                                : node.apiUrl())
                 .findFirst()
                 .orElse("");
     }

@@ -4,10 +4,10 @@ import dev.belay.cluster.Singletons;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -36,9 +36,9 @@ public final class AccountCache implements AccountStore {
     private final NodeContext node;
     private final Runnable startAccountsEntity;
     private final Path markerFile;
-    private final Consumer<Boolean> hasAccountsListener;
+    private final Consumer<Boolean> authRequiredListener;
     private final TokenSessions tokenSessions;
-    private volatile boolean hasAccounts;
+    private volatile boolean hasMarkerFile;
 
     private volatile boolean accountsEntityStarted;
 
@@ -47,16 +47,16 @@ public final class AccountCache implements AccountStore {
      *
      * @param startAccountsEntity starts the actor that processes account changes. It is called
      *     once, when all nodes run a version that supports accounts.
-     * @param hasAccountsListener is called on every refresh, with true if any accounts exist
+     * @param authRequiredListener is called on every refresh, with true if any accounts exist
      */
     public AccountCache(
-            NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> hasAccountsListener) {
+            NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> authRequiredListener) {
         this.node = node;
         this.startAccountsEntity = startAccountsEntity;
 
         this.markerFile = node.settings().dataDir().resolve("has-accounts");
-        this.hasAccountsListener = hasAccountsListener;
-        this.hasAccounts = Files.exists(markerFile);
+        this.authRequiredListener = authRequiredListener;
+        this.hasMarkerFile = Files.exists(markerFile);
         this.tokenSessions =
                 new TokenSessions(
                         node.reader(),
@@ -73,11 +73,11 @@ public final class AccountCache implements AccountStore {
     @Override
     public Accounts accounts() {
         var accounts = node.reader().state(Singletons.ACCOUNTS);
-        return hasAccounts && !accounts.requiresAuthentication() ? NOT_LOADED : accounts;
+        return hasMarkerFile && !accounts.requiresAuthentication() ? NOT_LOADED : accounts;
     }
 
     private boolean clusterSupportsAccounts() {
-        return node.reader().version() > ClusterVersion.FIRST;
+        return node.reader().clusterVersion() > ClusterVersion.FIRST;
     }
 
     @Override
@@ -86,16 +86,16 @@ public final class AccountCache implements AccountStore {
     }
 
     @Override
-    public CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit) {
+    public CompletionStage<Reply<Accounts>> request(AccessInput request, AuditRecord audit) {
         if (!accountsEntityStarted) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
                             node.reader()
-                                    .versionRefusal(ClusterVersion.FIRST + 1)
+                                    .errorIfVersionBelow(ClusterVersion.FIRST + 1)
                                     .orElse("This node has just started. Try again in a moment")));
         }
         var reply = node.entities().request(Singletons.ACCOUNTS, request, Optional.of(audit));
-        return Handlers.start(() -> awaitVisible(Handlers.await(reply)));
+        return HandlerGroup.supplyAsync(() -> awaitVisibleLocally(HandlerGroup.await(reply)));
     }
 
     /**
@@ -103,9 +103,9 @@ public final class AccountCache implements AccountStore {
      * user who has just logged in would be rejected. The wait is bounded, because the node may have
      * been partitioned in the meantime.
      */
-    private Reply<Accounts> awaitVisible(Reply<Accounts> reply) {
+    private Reply<Accounts> awaitVisibleLocally(Reply<Accounts> reply) {
         if (reply instanceof Reply.Done<Accounts>(var stored)) {
-            Handlers.pollUntil(CATCH_UP_TIMEOUT, () -> accounts().version() >= stored.version());
+            HandlerGroup.pollUntil(CATCH_UP_TIMEOUT, () -> accounts().version() >= stored.version());
         }
         return reply;
     }
@@ -115,14 +115,14 @@ public final class AccountCache implements AccountStore {
             startAccountsEntity.run();
             accountsEntityStarted = true;
         }
-        if (!hasAccounts && node.reader().state(Singletons.ACCOUNTS).requiresAuthentication()) {
+        if (!hasMarkerFile && node.reader().state(Singletons.ACCOUNTS).requiresAuthentication()) {
             try {
                 Files.writeString(markerFile, "");
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
             }
-            hasAccounts = true;
+            hasMarkerFile = true;
         }
-        hasAccountsListener.accept(accounts().requiresAuthentication());
+        authRequiredListener.accept(accounts().requiresAuthentication());
     }
 }

@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
 import java.util.concurrent.CompletionStage;
 
@@ -19,5 +19,5 @@ public interface AccountStore {
     boolean isLoaded();
 
     /** Changes the accounts. After a successful reply, {@link #accounts} reflects the change. */
-    CompletionStage<Reply<Accounts>> request(AccessInput request, RequestAudited audit);
+    CompletionStage<Reply<Accounts>> request(AccessInput request, AuditRecord audit);
 }

@@ -30,7 +30,7 @@ final class AllowedHosts {
                         Stream.of(endpoint.address()),
                         nodes.stream()
                                 .flatMap(node ->
-                                        Stream.of(node.name().value(), node.address(), node.api())))
+                                        Stream.of(node.name().value(), node.address(), node.apiUrl())))
                 .map(AllowedHosts::hostOf)
                 .forEach(names::add);
         readLines(fileSystemRoot.resolve("proc/sys/kernel/hostname"))
@@ -61,8 +61,8 @@ final class AllowedHosts {
     private void addAliases(Path hostsFile) {
         var aliases = new ArrayList<String>();
         readTokenizedLines(hostsFile)
-                .filter(line -> !Collections.disjoint(line, names))
-                .map(line -> line.subList(1, line.size()))
+                .filter(tokens -> !Collections.disjoint(tokens, names))
+                .map(tokens -> tokens.subList(1, tokens.size()))
                 .forEach(aliases::addAll);
         aliases.remove(LOCALHOST);
         names.addAll(aliases);
@@ -72,8 +72,8 @@ final class AllowedHosts {
     private void addQualifiedNames(Path resolvConf) {
         var domains =
                 readTokenizedLines(resolvConf)
-                        .filter(line -> Set.of("search", "domain").contains(line.getFirst()))
-                        .flatMap(line -> line.stream().skip(1))
+                        .filter(tokens -> Set.of("search", "domain").contains(tokens.getFirst()))
+                        .flatMap(tokens -> tokens.stream().skip(1))
                         .map(AllowedHosts::hostOf)
                         .filter(domain -> !domain.isEmpty())
                         .toList();

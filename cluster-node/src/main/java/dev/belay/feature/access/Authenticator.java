@@ -34,18 +34,18 @@ final class Authenticator {
     private static final List<String> PROXY_HEADERS =
             List.of("Forwarded", "X-Forwarded-For", "Via");
 
-    private final SharedTokenAuth sharedToken;
+    private final SharedTokenAuth sharedTokenAuth;
     private final Supplier<Accounts> accounts;
-    private final TokenSessions sessions;
+    private final TokenSessions sharedTokenSessions;
     private final Clock clock;
 
     private final BooleanSupplier accountsLoaded;
 
-    Authenticator(SharedTokenAuth sharedToken, AccountStore store, Clock clock) {
-        this.sharedToken = sharedToken;
+    Authenticator(SharedTokenAuth sharedTokenAuth, AccountStore store, Clock clock) {
+        this.sharedTokenAuth = sharedTokenAuth;
         this.accounts = store::accounts;
         this.accountsLoaded = store::isLoaded;
-        this.sessions = store.tokenSessions();
+        this.sharedTokenSessions = store.tokenSessions();
         this.clock = clock;
     }
 
@@ -59,18 +59,18 @@ final class Authenticator {
     }
 
     private Optional<Caller> identify(HttpRequest request) {
-        var authorization = authorization(request);
+        var authorization = authorizationHeader(request);
         var cookie = SessionResource.sessionCookie(request);
-        if (sharedToken.matches(authorization)) {
+        if (sharedTokenAuth.matches(authorization)) {
             return Optional.of(Caller.SHARED_TOKEN);
         }
-        var session = tokenSession(request).filter(sessions::isActive);
+        var session = sharedTokenSession(request).filter(sharedTokenSessions::isActive);
         if (session.isPresent()) {
             return Optional.of(Caller.SHARED_TOKEN.withExpiry(session.get().expiresAt()));
         }
         var currentAccounts = accounts.get();
         return Stream.concat(SharedTokenAuth.bearerToken(authorization).stream(), cookie.stream())
-                .flatMap(token -> authenticateToken(currentAccounts, token).stream())
+                .flatMap(token -> authenticateAccountToken(currentAccounts, token).stream())
                 .findFirst()
                 .or(() -> identifyWithoutToken(request, currentAccounts));
     }
@@ -79,14 +79,14 @@ final class Authenticator {
      * Returns the session from the request's cookie if that session was opened with the shared
      * token. The session may have expired or been revoked.
      */
-    Optional<TokenSession> tokenSession(HttpRequest request) {
-        return SessionResource.sessionCookie(request).flatMap(sharedToken::verifySession);
+    Optional<TokenSession> sharedTokenSession(HttpRequest request) {
+        return SessionResource.sessionCookie(request).flatMap(sharedTokenAuth::verifySession);
     }
 
-    private Optional<Caller> authenticateToken(Accounts currentAccounts, String token) {
+    private Optional<Caller> authenticateAccountToken(Accounts currentAccounts, String token) {
         return currentAccounts.requiresAuthentication()
                 ? currentAccounts
-                        .authenticate(Secrets.secretHash(token), clock.instant())
+                        .authenticate(Secrets.hashSecret(token), clock.instant())
                         .map(Caller::of)
                 : Optional.empty();
     }
@@ -96,7 +96,7 @@ final class Authenticator {
             return Optional.of(Caller.ROOT);
         }
         boolean isLocal = remoteAddress(request).filter(InetAddress::isLoopbackAddress).isPresent();
-        return !currentAccounts.requiresAuthentication() && (isLocal || sharedToken.isDisabled())
+        return !currentAccounts.requiresAuthentication() && (isLocal || sharedTokenAuth.isDisabled())
                 ? Optional.of(
                         accountsLoaded.getAsBoolean() ? Caller.ANONYMOUS : Caller.ANONYMOUS_VIEWER)
                 : Optional.empty();
@@ -104,7 +104,7 @@ final class Authenticator {
 
     private static boolean isRoot(HttpRequest request) {
         return PROXY_HEADERS.stream().noneMatch(name -> request.getHeader(name).isPresent())
-                && request.getAttribute(SocketPeer.KEY).filter(SocketPeer::isRoot).isPresent();
+                && request.getAttribute(SocketPeer.KEY).filter(SocketPeer::isRootOrNodeUser).isPresent();
     }
 
     /**
@@ -112,33 +112,33 @@ final class Authenticator {
      * cannot be a cross-site forgery: browsers add cookies automatically, but never this header.
      */
     boolean hasValidAuthorizationHeader(HttpRequest request) {
-        var authorization = authorization(request);
-        return sharedToken.matches(authorization)
+        var authorization = authorizationHeader(request);
+        return sharedTokenAuth.matches(authorization)
                 || SharedTokenAuth.bearerToken(authorization)
-                        .flatMap(token -> authenticateToken(accounts.get(), token))
+                        .flatMap(token -> authenticateAccountToken(accounts.get(), token))
                         .isPresent();
     }
 
     /** Returns the error for an unauthenticated request. */
-    Problem refusal(HttpRequest request) {
+    Problem unauthenticatedError(HttpRequest request) {
         boolean hasCredentials =
-                authorization(request).isPresent()
+                authorizationHeader(request).isPresent()
                         || SessionResource.sessionCookie(request).isPresent();
-        return hasCredentials && !accountsLoaded.getAsBoolean() && tokenSession(request).isEmpty()
-                ? accountsNotLoaded()
+        return hasCredentials && !accountsLoaded.getAsBoolean() && sharedTokenSession(request).isEmpty()
+                ? accountsNotLoadedError()
                 : SharedTokenAuth.unauthorized(
                         hasCredentials, accounts.get().requiresAuthentication());
     }
 
     /** Returns the error that asks the caller to retry after this node has loaded the accounts. */
-    static Problem accountsNotLoaded() {
+    static Problem accountsNotLoadedError() {
         return new Problem(
                 Problem.Code.NOT_READY,
                 "This node has just started and is still loading accounts. Nothing was changed.",
                 "Try again in a few seconds, or use another node.");
     }
 
-    static Optional<String> authorization(HttpRequest request) {
+    static Optional<String> authorizationHeader(HttpRequest request) {
         return request.getHeader("Authorization").map(HttpHeader::value);
     }
 

@@ -48,12 +48,12 @@ final class CrossSiteCheck {
         allowedHosts = new AllowedHosts(endpoint, nodes, fileSystemRoot);
         allowedOrigins =
                 nodes.stream()
-                        .map(node -> AllowedHosts.authority(node.api()).toLowerCase(Locale.ROOT))
+                        .map(node -> AllowedHosts.authority(node.apiUrl()).toLowerCase(Locale.ROOT))
                         .collect(toUnmodifiableSet());
     }
 
     /** Returns an error if the request may come from another site's page, or else empty. */
-    Optional<Problem> refusal(HttpRequest request) {
+    Optional<Problem> findProblem(HttpRequest request) {
         var host = request.getHeader("Host").map(HttpHeader::value).orElse("");
         // Browsers always send a Host header, but old non-browser clients may omit it.
         if (!usesTls && !host.isEmpty() && !allowedHosts.isAllowed(host)) {

@@ -36,7 +36,7 @@ final class LoginThrottle {
     private static final int MAX_ENTRIES = 10_000;
 
     /** Ordered from least to most recently used. */
-    private final Map<Key, FailureCount> counts = new LinkedHashMap<>(16, 0.75f, true);
+    private final Map<Key, FailureCount> failureCounts = new LinkedHashMap<>(16, 0.75f, true);
 
     private final LongSupplier nanoClock;
     private Optional<Long> lastWarningNanos = Optional.empty();
@@ -78,15 +78,15 @@ final class LoginThrottle {
             }
         }
         keys.forEach(key ->
-                counts.put(key, new FailureCount(currentCount(key, now).failures() + 1, now)));
-        while (counts.size() > MAX_ENTRIES) {
-            counts.remove(counts.keySet().iterator().next());
+                failureCounts.put(key, new FailureCount(currentCount(key, now).failures() + 1, now)));
+        while (failureCounts.size() > MAX_ENTRIES) {
+            failureCounts.remove(failureCounts.keySet().iterator().next());
         }
         return Optional.empty();
     }
 
     private FailureCount currentCount(Key key, long now) {
-        return Optional.ofNullable(counts.get(key))
+        return Optional.ofNullable(failureCounts.get(key))
                 .filter(count -> now - count.lastAttemptNanos() < FAILURE_EXPIRY_NANOS)
                 .orElse(new FailureCount(0, now));
     }
@@ -97,7 +97,7 @@ final class LoginThrottle {
      */
     synchronized void cancelAttempt(String name, String address) {
         for (var key : Key.forAttempt(name, address)) {
-            counts.computeIfPresent(
+            failureCounts.computeIfPresent(
                     key,
                     (_, count) ->
                             count.failures() > 1
@@ -109,7 +109,7 @@ final class LoginThrottle {
 
     synchronized void onSuccess(String name, String address) {
         cancelAttempt(name, address);
-        counts.remove(new Key(Optional.of(name), address));
+        failureCounts.remove(new Key(Optional.of(name), address));
     }
 
     /**

@@ -68,7 +68,7 @@ final class PasswordHash {
     }
 
     /** Hashes a password, using the newest format that the given cluster version supports. */
-    static String create(String password, byte[] salt, int clusterVersion) {
+    static String hashAndEncode(String password, byte[] salt, int clusterVersion) {
         var base64 = Base64.getEncoder();
         if (clusterVersion < PHC_MIN_CLUSTER_VERSION) {
             return base64.encodeToString(salt)

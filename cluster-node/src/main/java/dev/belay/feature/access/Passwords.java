@@ -2,7 +2,7 @@ package dev.belay.feature.access;
 
 import dev.belay.decision.access.SecretHash;
 import dev.belay.http.ApiLimits;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.RequestRateLimiter;
@@ -62,10 +62,10 @@ final class Passwords {
     }
 
     static SecretHash hash(String password, int clusterVersion) {
-        return submit(() -> {
+        return runOnHashingThread(() -> {
             var salt = new byte[PasswordHash.SALT_BYTES];
             RANDOM.nextBytes(salt);
-            return new SecretHash(PasswordHash.create(password, salt, clusterVersion));
+            return new SecretHash(PasswordHash.hashAndEncode(password, salt, clusterVersion));
         });
     }
 
@@ -76,7 +76,7 @@ final class Passwords {
      *     its timing does not reveal which users have a password.
      */
     static boolean verify(String password, Optional<SecretHash> storedHash) {
-        return submit(() -> {
+        return runOnHashingThread(() -> {
             var hash = storedHash.map(SecretHash::hash).flatMap(PasswordHash::parse);
             if (storedHash.isPresent() && hash.isEmpty()) {
                 LOG.warn(
@@ -86,12 +86,12 @@ final class Passwords {
         });
     }
 
-    private static <T> T submit(Supplier<T> work) {
+    private static <T> T runOnHashingThread(Supplier<T> work) {
         if (!RATE_LIMITER.tryAcquire()) {
             throw tooManyLogins();
         }
         try {
-            return Handlers.await(CompletableFuture.supplyAsync(work, EXECUTOR));
+            return HandlerGroup.await(CompletableFuture.supplyAsync(work, EXECUTOR));
         } catch (RejectedExecutionException e) {
             throw tooManyLogins();
         }

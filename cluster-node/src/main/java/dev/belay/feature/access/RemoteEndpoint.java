@@ -46,11 +46,11 @@ public final class RemoteEndpoint {
      * an address and a certificate for remote login.
      */
     public static Endpoint resolve(NodeSettings settings) {
-        var endpoint = settings.endpoint();
+        var endpoint = settings.httpEndpoint();
         var address = HostAddress.withoutBrackets(settings.self().address());
         // A single-node cluster may use loopback as its node address. The endpoint then already
         // listens on that address.
-        if (!endpoint.isPlainLoopback()
+        if (!endpoint.isPlainHttpOnLoopback()
                 || endpoint.port() == 0
                 || address.equals(endpoint.address())) {
             return endpoint;
@@ -76,13 +76,13 @@ public final class RemoteEndpoint {
      */
     public static PeriodicTask createTask(
             ActorSystem<?> system,
-            Endpoint externalEndpoint,
+            Endpoint endpoint,
             Function<Endpoint, Route> routeFactory,
             BooleanSupplier remoteLoginAllowed) {
         return new PeriodicTask(
                 "outer-endpoint",
                 "enable remote login",
-                new RemoteEndpoint(system, externalEndpoint, routeFactory, remoteLoginAllowed)
+                new RemoteEndpoint(system, endpoint, routeFactory, remoteLoginAllowed)
                         ::openIfAllowed);
     }
 

@@ -13,7 +13,7 @@ import java.util.Locale;
  */
 public final class Secrets {
     private static final int TOKEN_BITS = 256;
-    private static final int INVITATION_BITS = 128;
+    private static final int SHORT_SECRET_BITS = 128;
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
@@ -28,11 +28,11 @@ public final class Secrets {
      * it.
      */
     public static String newInvitationCode() {
-        return Fingerprint.hyphenate(randomString(INVITATION_BITS));
+        return Fingerprint.hyphenate(randomString(SHORT_SECRET_BITS));
     }
 
     public static String newJoinToken() {
-        return randomString(INVITATION_BITS);
+        return randomString(SHORT_SECRET_BITS);
     }
 
     private static String randomString(int bits) {
@@ -47,22 +47,22 @@ public final class Secrets {
     public static SecretHash hashInvitation(String input) {
         var line = input.strip();
         var code = line.substring(line.lastIndexOf(' ') + 1).replaceFirst("\\..*", "");
-        return secretHash(code.replace("-", "").toLowerCase(Locale.ROOT));
+        return hashSecret(code.replace("-", "").toLowerCase(Locale.ROOT));
     }
 
     /**
      * Hashes a token for storage. A fast hash suffices, because tokens are too long for brute
      * force.
      */
-    static SecretHash secretHash(String token) {
-        return new SecretHash(hash(token));
+    static SecretHash hashSecret(String secret) {
+        return new SecretHash(hashToHex(secret));
     }
 
     /**
      * Returns the token's SHA-256 in hex. The cluster log stores only this hash, so reading the log
      * reveals no token.
      */
-    public static String hash(String token) {
-        return Sha256.hex(token);
+    public static String hashToHex(String secret) {
+        return Sha256.hex(secret);
     }
 }

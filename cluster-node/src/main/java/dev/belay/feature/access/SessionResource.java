@@ -4,7 +4,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Accounts.User;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.access.SecretHash;
@@ -47,20 +47,20 @@ public final class SessionResource implements Resource {
     /** Leaves room for the whole line that {@code belay user add} prints. */
     private static final int MAX_INVITATION_LENGTH = 500;
 
-    private final AccountStore store;
+    private final AccountStore accountStore;
     private final ClusterReader reader;
     private final ReplyAwaiter replyAwaiter;
-    private final SharedTokenAuth sharedToken;
+    private final SharedTokenAuth sharedTokenAuth;
     private final Authenticator authenticator;
     private final LoginThrottle throttle = new LoginThrottle(System::nanoTime);
     private final Endpoint endpoint;
 
-    SessionResource(ApiContext api, AccountStore store) {
-        this.store = store;
+    SessionResource(ApiContext api, AccountStore accountStore) {
+        this.accountStore = accountStore;
         this.reader = api.reader();
         this.replyAwaiter = api.replyAwaiter();
-        this.sharedToken = api.endpoint().sharedToken();
-        this.authenticator = new Authenticator(sharedToken, store, Clock.systemUTC());
+        this.sharedTokenAuth = api.endpoint().sharedToken();
+        this.authenticator = new Authenticator(sharedTokenAuth, accountStore, Clock.systemUTC());
         this.endpoint = api.endpoint();
     }
 
@@ -99,46 +99,46 @@ public final class SessionResource implements Resource {
      *
      * @param invitation the invitation code, which a user sends instead of a name at the first
      *     login
-     * @param from the machine or browser that is logging in
+     * @param clientName the machine or browser that is logging in
      */
     private record LoginAttempt(
-            Optional<String> name, Optional<String> invitation, String password, String from) {}
+            Optional<String> name, Optional<String> invitation, String password, String clientName) {}
 
     @Override
     public void register(RouteTable routes) {
         routes.on("showSession", this::show);
-        routes.on("openSession", this::open);
+        routes.on("openSession", this::openSession);
         routes.on("changePassword", this::changePassword);
-        routes.on("closeSession", this::close);
+        routes.on("closeSession", this::closeSession);
     }
 
     private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return Responses.json(200, view(Caller.of(request)));
     }
 
-    private HttpResponse open(HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse openSession(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         return ((HttpEntity.Strict) request.entity()).getData().isEmpty()
                 ? openWithToken(request)
                 : openWithPassword(request);
     }
 
     private HttpResponse openWithToken(HttpRequest request) {
-        var authorization = Authenticator.authorization(request);
-        if (sharedToken.matches(authorization)) {
-            var session = store.tokenSessions().open();
+        var authorization = Authenticator.authorizationHeader(request);
+        if (sharedTokenAuth.matches(authorization)) {
+            var session = accountStore.tokenSessions().open();
             return sessionResponse(
                     Caller.SHARED_TOKEN.withExpiry(session.expiresAt()),
-                    sharedToken.signSession(session));
+                    sharedTokenAuth.signSession(session));
         }
         if (authenticator.hasValidAuthorizationHeader(request)) {
             return sessionResponse(
                     authenticator.authenticate(request).orElseThrow(),
                     SharedTokenAuth.bearerToken(authorization));
         }
-        if (!sharedToken.isDisabled() || store.accounts().requiresAuthentication()) {
-            throw new ProblemException(authenticator.refusal(request));
+        if (!sharedTokenAuth.isDisabled() || accountStore.accounts().requiresAuthentication()) {
+            throw new ProblemException(authenticator.unauthenticatedError(request));
         }
         return sessionResponse(Caller.ANONYMOUS, Optional.empty());
     }
@@ -149,8 +149,8 @@ public final class SessionResource implements Resource {
                         (HttpEntity.Strict) request.entity(),
                         "name and password",
                         SessionResource::parseAttempt);
-        if (!store.isLoaded()) {
-            throw new ProblemException(Authenticator.accountsNotLoaded());
+        if (!accountStore.isLoaded()) {
+            throw new ProblemException(Authenticator.accountsNotLoadedError());
         }
         var sessionToken = Secrets.newToken();
         var accounts =
@@ -163,8 +163,8 @@ public final class SessionResource implements Resource {
                                         sessionToken))
                         .orElseGet(() ->
                                 logIn(attempt, Authenticator.remoteHost(request), sessionToken));
-        var bearer = accounts.authenticate(Secrets.secretHash(sessionToken), Instant.now());
-        return sessionResponse(Caller.of(bearer.orElseThrow()), Optional.of(sessionToken));
+        var identity = accounts.authenticate(Secrets.hashSecret(sessionToken), Instant.now());
+        return sessionResponse(Caller.of(identity.orElseThrow()), Optional.of(sessionToken));
     }
 
     private static LoginAttempt parseAttempt(FieldReader fields) {
@@ -190,34 +190,34 @@ public final class SessionResource implements Resource {
     private Accounts redeemInvitation(
             LoginAttempt attempt, String invitation, String address, String sessionToken) {
         var invitationHash = Secrets.hashInvitation(invitation);
-        var user = store.accounts().findInvitedUser(invitationHash, Instant.now());
+        var user = accountStore.accounts().findInvitedUser(invitationHash, Instant.now());
         if (user.isEmpty()) {
             throw new ProblemException(
                     Code.UNAUTHORIZED,
                     "This invitation code has already been used, is more than a day old, or is not valid for this cluster. Nothing was changed.",
                     "If you have already set a password, log in with it. Otherwise, ask an admin for a new code: belay user add.");
         }
-        var passwordHash = Passwords.hash(attempt.password(), reader.version());
+        var passwordHash = Passwords.hash(attempt.password(), reader.clusterVersion());
         return submit(
                 user.get().name(),
                 address,
                 new AccessInput.ChoosePassword(
                         invitationHash,
                         passwordHash,
-                        attempt.from(),
-                        Secrets.secretHash(sessionToken)));
+                        attempt.clientName(),
+                        Secrets.hashSecret(sessionToken)));
     }
 
     private Accounts logIn(LoginAttempt attempt, String address, String sessionToken) {
         var name = attempt.name().orElseThrow();
-        var storedHash = checkPassword(name, address, attempt.password());
+        var storedHash = requireCorrectPassword(name, address, attempt.password());
         return submit(name, address, loginCommand(name, storedHash, attempt, sessionToken));
     }
 
     private record PasswordChange(String password, String newPassword) {}
 
     private HttpResponse changePassword(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var change =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -237,7 +237,7 @@ public final class SessionResource implements Resource {
                                             expectedFormat));
                         });
         if (change.newPassword().length() < Passwords.MIN_LENGTH) {
-            throw RequestBody.invalid(
+            throw RequestBody.invalidFieldsError(
                     Code.INVALID_BODY,
                     List.of(
                             new FieldError(
@@ -246,19 +246,19 @@ public final class SessionResource implements Resource {
                                             .formatted(Passwords.MIN_LENGTH))));
         }
         var caller = Caller.of(request);
-        if (store.accounts().user(caller.name()).isEmpty()) {
+        if (accountStore.accounts().user(caller.name()).isEmpty()) {
             throw ProblemException.conflict(
                     "You are not logged in as a user, so you have no password. Nothing was changed.",
                     "Log in first. An admin can reset a password: belay user reset <name>");
         }
         var address = Authenticator.remoteHost(request);
         var sessionHash =
-                Secrets.secretHash(
-                        SharedTokenAuth.bearerToken(Authenticator.authorization(request))
+                Secrets.hashSecret(
+                        SharedTokenAuth.bearerToken(Authenticator.authorizationHeader(request))
                                 .or(() -> sessionCookie(request))
                                 .orElse(""));
-        var oldHash = checkPassword(caller.name(), address, change.password());
-        var newHash = Passwords.hash(change.newPassword(), reader.version());
+        var oldHash = requireCorrectPassword(caller.name(), address, change.password());
+        var newHash = Passwords.hash(change.newPassword(), reader.clusterVersion());
         submit(
                 caller.name(),
                 address,
@@ -267,7 +267,7 @@ public final class SessionResource implements Resource {
     }
 
     /** Returns the stored hash if the password is correct, and fails otherwise. */
-    private SecretHash checkPassword(String name, String address, String password) {
+    private SecretHash requireCorrectPassword(String name, String address, String password) {
         throttle.beginAttempt(name, address)
                 .ifPresent(delay -> {
                     throw new ProblemException(
@@ -275,9 +275,9 @@ public final class SessionResource implements Resource {
                             "Too many failed logins from this address. Nothing was changed.",
                             "Try again in %d s.".formatted(delay.toSeconds() + 1));
                 });
-        var user = store.accounts().user(name);
-        var storedHash = user.flatMap(User::password);
-        if (!verifyOrCancelAttempt(name, address, password, storedHash)) {
+        var user = accountStore.accounts().user(name);
+        var storedHash = user.flatMap(User::passwordHash);
+        if (!isPasswordCorrect(name, address, password, storedHash)) {
             throttle.onFailure(name, user.isPresent(), address);
             throw new ProblemException(
                     Code.UNAUTHORIZED,
@@ -288,7 +288,7 @@ public final class SessionResource implements Resource {
         return storedHash.orElseThrow();
     }
 
-    private boolean verifyOrCancelAttempt(
+    private boolean isPasswordCorrect(
             String name, String address, String password, Optional<SecretHash> storedHash) {
         try {
             return Passwords.verify(password, storedHash);
@@ -301,7 +301,7 @@ public final class SessionResource implements Resource {
     private static AccessInput loginCommand(
             String name, SecretHash passwordHash, LoginAttempt attempt, String sessionToken) {
         return new AccessInput.LogIn(
-                name, passwordHash, attempt.from(), Secrets.secretHash(sessionToken));
+                name, passwordHash, attempt.clientName(), Secrets.hashSecret(sessionToken));
     }
 
     private Accounts submit(String name, String address, AccessInput command) {
@@ -312,8 +312,8 @@ public final class SessionResource implements Resource {
                         "/api/v1/session",
                         "Retrying is safe: log in with your user name and password",
                         true),
-                store.request(
-                        command, new RequestAudited(Instant.now(), name, address, "", commandName)),
+                accountStore.request(
+                        command, new AuditRecord(Instant.now(), name, address, "", commandName)),
                 AccessResource::toProblem);
     }
 
@@ -339,17 +339,17 @@ public final class SessionResource implements Resource {
      * Ends the session and deletes its cookie. If the session was opened with an API token, that
      * token stays valid.
      */
-    private HttpResponse close(HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse closeSession(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
-        var sharedTokenSession = authenticator.tokenSession(request);
+        var sharedTokenSession = authenticator.sharedTokenSession(request);
         var loginToken =
-                SharedTokenAuth.bearerToken(Authenticator.authorization(request))
+                SharedTokenAuth.bearerToken(Authenticator.authorizationHeader(request))
                         .or(() -> sessionCookie(request).filter(_ -> sharedTokenSession.isEmpty()))
-                        .filter(_ -> store.accounts().requiresAuthentication());
+                        .filter(_ -> accountStore.accounts().requiresAuthentication());
         sharedTokenSession
-                .filter(store.tokenSessions()::isActive)
-                .ifPresent(activeSession -> revoke(caller, activeSession));
+                .filter(accountStore.tokenSessions()::isActive)
+                .ifPresent(activeSession -> revokeSharedTokenSession(caller, activeSession));
         loginToken.ifPresent(token -> logOut(caller, token));
         return Responses.json(200, Map.of("open", false))
                 .addHeader(
@@ -359,11 +359,11 @@ public final class SessionResource implements Resource {
                                         + "=; Path=/; Max-Age=0; HttpOnly; SameSite=Strict"));
     }
 
-    private void revoke(Caller caller, TokenSession session) {
+    private void revokeSharedTokenSession(Caller caller, TokenSession session) {
         var outcome = "The session has ended on this node, which keeps trying to inform the others";
         replyAwaiter.await(
                 new ReplyAwaiter.RequestInfo("logout", "/api/v1/session", outcome, true),
-                store.tokenSessions()
+                accountStore.tokenSessions()
                         .revoke(session, caller.auditEventForType(RevokeSession.class)),
                 ReplyAwaiter.asConflict(outcome + "."));
     }
@@ -372,7 +372,7 @@ public final class SessionResource implements Resource {
         submit(
                 caller.name(),
                 caller.address(),
-                new AccessInput.LogOut(Secrets.secretHash(sessionToken)));
+                new AccessInput.LogOut(Secrets.hashSecret(sessionToken)));
     }
 
     static Optional<String> sessionCookie(HttpRequest request) {

@@ -5,12 +5,12 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.TokenSession;
 import dev.belay.entity.Reply;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.os.DurableFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -47,7 +47,7 @@ public final class TokenSessions {
     private final EntityRequests entities;
     private final InstantSource clock;
     private final Optional<Path> file;
-    private final AtomicReference<RevokedSessions> revoked;
+    private final AtomicReference<RevokedSessions> localRevocations;
     private RevokedSessions lastSaved;
 
     /**
@@ -66,7 +66,7 @@ public final class TokenSessions {
         this.file = file;
         lastSaved =
                 file.filter(Files::exists).map(TokenSessions::load).orElse(RevokedSessions.NONE);
-        revoked = new AtomicReference<>(lastSaved);
+        localRevocations = new AtomicReference<>(lastSaved);
     }
 
     TokenSession open() {
@@ -85,21 +85,21 @@ public final class TokenSessions {
     /**
      * Ends a session on this node immediately. If storing the logout fails, {@link #sync} retries.
      */
-    CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, RequestAudited audit) {
-        revoked.updateAndGet(current -> current.with(List.of(session)));
-        return Handlers.offload("save-logouts", this::save)
+    CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, AuditRecord audit) {
+        localRevocations.updateAndGet(current -> current.with(List.of(session)));
+        return HandlerGroup.runOnPlatformThread("save-logouts", this::save)
                 .thenCompose(_ -> replicate(session, Optional.of(audit)));
     }
 
     /** Exchanges logouts between this node's file and the cluster log. This method blocks. */
     void sync() {
         var replicated = replicatedRevocations();
-        revoked.updateAndGet(current -> current.with(replicated.sessions()));
+        localRevocations.updateAndGet(current -> current.with(replicated.sessions()));
         try {
             for (var session : localRevocations().sessions()) {
                 if (session.expiresAt().isAfter(clock.instant())
                         && !replicated.isRevoked(session)
-                        && reader.isCurrent()) {
+                        && reader.isCaughtUp()) {
                     replicate(session, Optional.empty()).toCompletableFuture().join();
                 }
             }
@@ -109,7 +109,7 @@ public final class TokenSessions {
     }
 
     private RevokedSessions localRevocations() {
-        return Objects.requireNonNull(revoked.get());
+        return Objects.requireNonNull(localRevocations.get());
     }
 
     private RevokedSessions replicatedRevocations() {
@@ -117,8 +117,8 @@ public final class TokenSessions {
     }
 
     private CompletionStage<Reply<RevokedSessions>> replicate(
-            TokenSession session, Optional<RequestAudited> audit) {
-        return reader.version() < REPLICATION_MIN_CLUSTER_VERSION
+            TokenSession session, Optional<AuditRecord> audit) {
+        return reader.clusterVersion() < REPLICATION_MIN_CLUSTER_VERSION
                 ? CompletableFuture.completedFuture(new Reply.Done<>(localRevocations()))
                 : entities.request(Singletons.REVOKED_SESSIONS, new RevokeSession(session), audit);
     }

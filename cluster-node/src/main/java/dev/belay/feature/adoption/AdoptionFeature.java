@@ -24,14 +24,14 @@ public final class AdoptionFeature {
     public static Feature of(NodeContext node, Optional<ImportStagingArea> staging) {
         return new Feature(
                 api -> resources(api, staging),
-                staging.stream().map(stagingArea -> syncTask(node, stagingArea)).toList());
+                staging.stream().map(stagingArea -> definitionSyncTask(node, stagingArea)).toList());
     }
 
     public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {
         return List.of(new AdoptionResource(api, staging));
     }
 
-    private static PeriodicTask syncTask(NodeContext node, ImportStagingArea staging) {
+    private static PeriodicTask definitionSyncTask(NodeContext node, ImportStagingArea staging) {
         var sync = AdoptedVms.syncTask(node.reader(), staging);
         return new PeriodicTask(
                 "libvirt",
@@ -39,7 +39,7 @@ public final class AdoptionFeature {
                 () -> {
                     // A node with a stale view would conclude that a newly adopted VM has been
                     // released.
-                    if (node.isCaughtUp().getAsBoolean() && node.reader().isCurrent()) {
+                    if (node.isCaughtUp().getAsBoolean() && node.reader().isCaughtUp()) {
                         sync.run();
                     }
                 });

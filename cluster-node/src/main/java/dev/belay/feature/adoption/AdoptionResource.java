@@ -42,7 +42,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
     @Override
     public void register(RouteTable routes) {
         routes.on("adoptVm", this::adopt);
-        routes.onNamed(
+        routes.onWithPathParameter(
                 "releaseVm",
                 (name, request) ->
                         runOnAdoptedVm(
@@ -50,7 +50,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                                 request,
                                 "Release ",
                                 (context, vm) -> new ReleaseDomainJob(context, vm).run()));
-        routes.onNamed(
+        routes.onWithPathParameter(
                 "changeVmFromLibvirt",
                 (name, request) ->
                         runOnAdoptedVm(
@@ -61,7 +61,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
     }
 
     private HttpResponse adopt(HttpRequest request) {
-        boolean dryRun = QueryParameters.of(request, "dryRun").flag("dryRun", false);
+        boolean dryRun = QueryParameters.parseAndValidate(request, "dryRun").flag("dryRun", false);
         var adoptRequest =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -79,7 +79,7 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                                                 .map(AdoptionResource::validateDiskChoice),
                                         dryRun));
         api.reader()
-                .versionRefusal(MIN_CLUSTER_VERSION)
+                .errorIfVersionBelow(MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
                 });
@@ -106,8 +106,8 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
 
     private HttpResponse runOnAdoptedVm(
             String name, HttpRequest request, String titlePrefix, VmTask task) {
-        QueryParameters.of(request);
-        var state = VmResource.find(api, VmResource.parseName(name));
+        QueryParameters.parseAndValidate(request);
+        var state = VmResource.requireVm(api, VmResource.parseName(name));
         if (state.spec().adopted().isEmpty()) {
             throw conflict(
                     "VM '%s' was not adopted from libvirt.".formatted(name),
@@ -150,8 +150,8 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                                 var creator = new VmCreator(api, caller);
                                 new LibvirtJobContext(
                                                 api,
-                                                creator::refuseConflicts,
-                                                creator::request,
+                                                creator::checkVmLimitAndConflicts,
+                                                creator::sendRequest,
                                                 creator::orphanedDisks,
                                                 stagingArea,
                                                 progress)

@@ -12,10 +12,10 @@ interface AlertChannel {
     /**
      * Sends all messages that are due. This method is called every second, on a dedicated thread.
      */
-    void sendDue();
+    void sendDueMessages();
 
     /** Makes one immediate delivery attempt. */
-    DeliveryResult test(Alert alert);
+    DeliveryResult sendTestAlert(Alert alert);
 
     /** Returns the result of the last attempt if that attempt failed. */
     Optional<DeliveryResult> lastFailure();
@@ -24,12 +24,12 @@ interface AlertChannel {
      * Returns the ID of the problem that is reported while this channel is failing on the given
      * node.
      */
-    String problemId(ServerName node);
+    String failureConcernId(ServerName node);
 
     /**
      * Returns whether the channel's health is unknown because its first attempt is still pending.
      */
-    default boolean isUntried() {
+    default boolean isFirstAttemptPending() {
         return false;
     }
 }

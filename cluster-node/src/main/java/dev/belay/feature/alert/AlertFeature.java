@@ -7,7 +7,7 @@ import dev.belay.config.NodeSettings;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.Endpoint;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.Responses;
@@ -59,12 +59,12 @@ public final class AlertFeature {
         // Read the certificate only once, because the node keeps serving the same certificate until
         // a restart, even if the file changes.
         var certificateFile = settings.stringValue("http.certificate");
-        var validity =
+        var certificateValidity =
                 certificateFile.isEmpty()
                         ? endpoint.remoteAccess()
                                 .map(remoteAccess -> remoteAccess.certificate().validity())
                         : ServerCertificate.validity(Path.of(certificateFile));
-        var remedy =
+        var expiryRemedy =
                 certificateFile.isEmpty()
                         ? "Restart that node to generate a new certificate. The fingerprint will change."
                         : "Renew %s, then restart that node.".formatted(certificateFile);
@@ -75,21 +75,21 @@ public final class AlertFeature {
                                                 HostAddress.withBrackets(self.address()),
                                                 allowsRemoteLogin.getAsBoolean())
                                         .orElse(""),
-                                !alerts.undeliveredIds().isEmpty(),
+                                !alerts.undeliveredConcernIds().isEmpty(),
                                 Stream.concat(
                                                 Stream.concat(
-                                                        alerts.problems().stream(),
-                                                        node.hypervisor().stream()
-                                                                .flatMap(server ->
-                                                                        server
+                                                        alerts.deliveryConcerns().stream(),
+                                                        node.inspector().stream()
+                                                                .flatMap(inspector ->
+                                                                        inspector
                                                                                 .concerns(
                                                                                         self.name())
                                                                                 .stream())),
-                                                validity
+                                                certificateValidity
                                                         .flatMap(period ->
-                                                                period.certificateConcern(
+                                                                period.certificateExpiryConcern(
                                                                         self.name(),
-                                                                        remedy,
+                                                                        expiryRemedy,
                                                                         Instant.now()))
                                                         .stream())
                                         .toList());
@@ -99,8 +99,8 @@ public final class AlertFeature {
         node.livenessPort().setReportSupplier(localReport);
         node.statusSources().setReportLookup(reports::reportOf);
         return new Feature(
-                _ -> resources(alerts::test),
-                Stream.concat(alerts.tasks().stream(), Stream.of(reports.task())).toList());
+                _ -> resources(alerts::sendTestAlert),
+                Stream.concat(alerts.tasks().stream(), Stream.of(reports.createTask())).toList());
     }
 
     /**
@@ -114,8 +114,8 @@ public final class AlertFeature {
                 routes.on(
                         "testAlerts",
                         request -> {
-                            QueryParameters.of(request);
-                            return Responses.json(200, Handlers.withPermitReleased(sendTestAlert));
+                            QueryParameters.parseAndValidate(request);
+                            return Responses.json(200, HandlerGroup.callBlocking(sendTestAlert));
                         }));
     }
 

@@ -101,13 +101,13 @@ final class AlertMailer {
 
     private DeliveryResult send(Alert alert, String recipient, Duration timeout)
             throws InterruptedException {
-        var result = new CompletableFuture<String>();
+        var serverResponse = new CompletableFuture<String>();
         // Use a platform thread. On a virtual thread, a slow DNS lookup would block a carrier
         // thread and could stall Raft, which also uses virtual threads.
-        var lookup = new FutureTask<>(() -> InetAddress.getByName(account.server()));
-        Threads.daemon("alert-mail-server").start(lookup);
+        var dnsLookup = new FutureTask<>(() -> InetAddress.getByName(account.server()));
+        Threads.daemon("alert-mail-server").start(dnsLookup);
         try {
-            var _ = lookup.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            var _ = dnsLookup.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException _) {
             return failed(recipient, "cannot resolve mail server %s".formatted(account.server()));
         }
@@ -116,9 +116,9 @@ final class AlertMailer {
         var senderThread =
                 Thread.ofVirtual()
                         .name("alert-mail-to")
-                        .start(() -> transmit(alert, recipient, timeout, result));
+                        .start(() -> transmit(alert, recipient, timeout, serverResponse));
         try {
-            var response = result.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+            var response = serverResponse.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
             return new DeliveryResult(
                     "mail", "", "%s: %s".formatted(recipient, AlertText.toSingleLine(response)));
         } catch (ExecutionException e) {
@@ -129,7 +129,7 @@ final class AlertMailer {
                     "%s port %d timed out after %d s"
                             .formatted(account.server(), account.port(), timeout.toSeconds()));
         } finally {
-            if (!result.isDone()) {
+            if (!serverResponse.isDone()) {
                 senderThread.interrupt();
             }
         }
@@ -155,16 +155,16 @@ final class AlertMailer {
     }
 
     private void transmit(
-            Alert alert, String recipient, Duration timeout, CompletableFuture<String> result) {
+            Alert alert, String recipient, Duration timeout, CompletableFuture<String> serverResponse) {
         try {
-            transmit(alert, recipient, Session.getInstance(properties(timeout)), result);
+            transmit(alert, recipient, Session.getInstance(properties(timeout)), serverResponse);
         } catch (MessagingException | IOException | RuntimeException | LinkageError e) {
-            result.completeExceptionally(e);
+            serverResponse.completeExceptionally(e);
         }
     }
 
     private void transmit(
-            Alert alert, String recipient, Session session, CompletableFuture<String> result)
+            Alert alert, String recipient, Session session, CompletableFuture<String> serverResponse)
             throws MessagingException, IOException {
         try (var transport = new SMTPTransport(session, null)) {
             transport.connect(
@@ -175,7 +175,7 @@ final class AlertMailer {
             transport.sendMessage(
                     createMessage(session, alert), new Address[] {new InternetAddress(recipient)});
             // The server has accepted the message, even if closing the connection fails.
-            result.complete(transport.getLastServerResponse());
+            serverResponse.complete(transport.getLastServerResponse());
         }
     }
 

@@ -33,7 +33,7 @@ final class AlertOutbox implements AlertChannel {
     private final LongSupplier nanoClock;
 
     // Guarded by this.
-    private final SequencedMap<String, List<Alert>> pendingByProblemId = new LinkedHashMap<>();
+    private final SequencedMap<String, List<Alert>> pendingByConcernId = new LinkedHashMap<>();
     private Set<Alert> withheldResolutions = Set.of();
     private Optional<DeliveryResult> lastFailure = Optional.empty();
     private int backoffSteps;
@@ -60,12 +60,12 @@ final class AlertOutbox implements AlertChannel {
      */
     synchronized void add(Alert alert) {
         var queuedAlerts =
-                pendingByProblemId.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
+                pendingByConcernId.computeIfAbsent(alert.concern().id(), _ -> new ArrayList<>());
         queuedAlerts.removeIf(queued ->
-                queued.hasEnded()
+                queued.isResolution()
                         ? withheldResolutions.contains(queued)
                                 || queued.title().equals(alert.title())
-                        : !alert.hasEnded());
+                        : !alert.isResolution());
         queuedAlerts.add(alert);
     }
 
@@ -81,34 +81,34 @@ final class AlertOutbox implements AlertChannel {
      */
     synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
-                pendingByProblemId.values().stream()
+                pendingByConcernId.values().stream()
                         .flatMap(List::stream)
                         .filter(alert ->
-                                alert.hasEnded()
+                                alert.isResolution()
                                         && openIds.contains(alert.concern().id())
                                         && !isSuperseded.test(alert.concern()))
                         .collect(toSet());
-        pendingByProblemId.forEach((id, queuedAlerts) -> {
-            if (!openIds.contains(id) && !queuedAlerts.getLast().hasEnded()) {
+        pendingByConcernId.forEach((id, queuedAlerts) -> {
+            if (!openIds.contains(id) && !queuedAlerts.getLast().isResolution()) {
                 queuedAlerts.removeLast();
             }
         });
-        pendingByProblemId.values().removeIf(List::isEmpty);
+        pendingByConcernId.values().removeIf(List::isEmpty);
     }
 
     private Stream<Alert> dueAlerts() {
-        return pendingByProblemId.values().stream()
+        return pendingByConcernId.values().stream()
                 .flatMap(List::stream)
                 .filter(alert -> !withheldResolutions.contains(alert));
     }
 
     /** Returns the IDs of the problems that have undelivered alerts. */
-    synchronized Set<String> pendingIds() {
+    synchronized Set<String> pendingConcernIds() {
         return dueAlerts().map(alert -> alert.concern().id()).collect(toSet());
     }
 
     @Override
-    public void sendDue() {
+    public void sendDueMessages() {
         for (var next = nextAlert(); next.isPresent(); next = nextAlert()) {
             recordResult(next.get(), destination.send(next.get()));
         }
@@ -123,8 +123,8 @@ final class AlertOutbox implements AlertChannel {
 
     private synchronized void recordResult(Alert alert, DeliveryResult result) {
         var id = alert.concern().id();
-        var queuedAlerts = pendingByProblemId.getOrDefault(id, new ArrayList<>());
-        pendingByProblemId.remove(id);
+        var queuedAlerts = pendingByConcernId.getOrDefault(id, new ArrayList<>());
+        pendingByConcernId.remove(id);
         if (result.error().isEmpty()) {
             queuedAlerts.remove(alert);
             lastFailure = Optional.empty();
@@ -143,13 +143,13 @@ final class AlertOutbox implements AlertChannel {
         }
         // Requeue at the back, so that a rejected alert does not block the rest of the queue.
         if (!queuedAlerts.isEmpty()) {
-            pendingByProblemId.putLast(id, queuedAlerts);
+            pendingByConcernId.putLast(id, queuedAlerts);
         }
     }
 
     @Override
-    public DeliveryResult test(Alert alert) {
-        var result = destination.test(alert);
+    public DeliveryResult sendTestAlert(Alert alert) {
+        var result = destination.sendTest(alert);
         recordResult(alert, result);
         return result;
     }
@@ -160,7 +160,7 @@ final class AlertOutbox implements AlertChannel {
     }
 
     @Override
-    public String problemId(ServerName node) {
+    public String failureConcernId(ServerName node) {
         return "alerts/%s/%s".formatted(node, destination.name());
     }
 

@@ -52,7 +52,7 @@ final class AlertService {
     private final ServerName self;
     private final BooleanSupplier isLeader;
     private final Clock clock;
-    private final DeliveredAlerts delivered;
+    private final DeliveredAlerts deliveredAlerts;
     private final List<AlertOutbox> outboxes;
     private final List<AlertChannel> channels = new ArrayList<>();
     private final List<PeriodicTask> tasks = new ArrayList<>();
@@ -77,26 +77,26 @@ final class AlertService {
         this.self = self;
         this.isLeader = isLeader;
         this.clock = clock;
-        delivered = new DeliveredAlerts(dataDir);
-        tracker = AlertTracker.restore(delivered.read());
+        deliveredAlerts = new DeliveredAlerts(dataDir);
+        tracker = AlertTracker.restore(deliveredAlerts.read());
         outboxes =
                 transports.destinations().stream()
                         .map(destination ->
                                 new AlertOutbox(
                                         destination,
                                         () ->
-                                                testAlert(
+                                                newTestAlert(
                                                         "Alert delivery by %s from %s is working again."
                                                                 .formatted(
                                                                         destination.name(), self)),
                                         System::nanoTime))
                         .toList();
         outboxes.stream()
-                .filter(outbox -> tracker.trackedIds().contains(outbox.problemId(self)))
+                .filter(outbox -> tracker.trackedIds().contains(outbox.failureConcernId(self)))
                 .forEach(AlertOutbox::markFailing);
         channels.addAll(outboxes);
-        BooleanSupplier isLeaderWithQuorum = () -> isLeader.getAsBoolean() && reader.isCurrent();
-        if (transports.webhook().isMonitor()) {
+        BooleanSupplier isLeaderWithQuorum = () -> isLeader.getAsBoolean() && reader.isCaughtUp();
+        if (transports.webhook().expectsPeriodicStatus()) {
             channels.add(
                     new HeartbeatChannel(
                             "webhook",
@@ -118,12 +118,12 @@ final class AlertService {
             channels.add(
                     new HeartbeatChannel(
                             "heartbeat",
-                            () -> WebhookClient.Payload.get(heartbeatUrl),
+                            () -> WebhookClient.Payload.httpGet(heartbeatUrl),
                             isLeaderWithQuorum,
                             HEARTBEAT_INTERVAL));
         }
         channels.forEach(channel ->
-                tasks.add(new PeriodicTask("alert-channel", "send alerts", channel::sendDue)));
+                tasks.add(new PeriodicTask("alert-channel", "send alerts", channel::sendDueMessages)));
         if (!channels.isEmpty()) {
             tasks.add(new PeriodicTask("alerts", "evaluate alerts", this::evaluate));
         }
@@ -137,23 +137,23 @@ final class AlertService {
         if (!isReady) {
             // Until this node has read the cluster log, problems would wrongly appear new or
             // resolved.
-            isReady = reader.isCurrent() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
+            isReady = reader.isCaughtUp() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
             return;
         }
         var cluster = ClusterObserver.observe(reader);
-        var conditions = cluster.conditions();
+        var conditions = cluster.vmConditions();
         var concerns = HealthSummary.of(cluster, conditions).concerns();
         var reportingNodes =
                 cluster.nodes().stream()
                         .map(ObservedNode::name)
-                        .filter(node -> reader.report(node).isPresent())
+                        .filter(node -> reader.latestReportOf(node).isPresent())
                         .collect(toSet());
         var resolution =
                 new AlertResolution(
                         cluster,
                         conditions,
-                        reader.state(Singletons.BACKUPS),
-                        reader.state(Singletons.DRILLS),
+                        reader.state(Singletons.BACKUP_PLANS),
+                        reader.state(Singletons.DRILL_PLAN),
                         reportingNodes);
         var update =
                 tracker.update(
@@ -170,46 +170,46 @@ final class AlertService {
             // A channel cannot report its own failure.
             outboxes.stream()
                     .filter(outbox ->
-                            alert.hasEnded()
+                            alert.isResolution()
                                     || outbox.lastFailure().isEmpty()
-                                    || !outbox.problemId(self).equals(alert.concern().id()))
+                                    || !outbox.failureConcernId(self).equals(alert.concern().id()))
                     .forEach(outbox -> outbox.add(alert));
         }
-        var openIds = tracker.trackedIds();
+        var trackedConcernIds = tracker.trackedIds();
         outboxes.forEach(outbox ->
                 outbox.suppressOutdated(
-                        openIds,
+                        trackedConcernIds,
                         concern -> AlertTracker.isSuperseded(concern, resolution::outcome)));
-        var undeliveredIds = undeliveredIds();
-        delivered.write(
+        var undeliveredConcernIds = undeliveredConcernIds();
+        deliveredAlerts.write(
                 tracker.openAlerts().stream()
-                        .filter(alert -> !undeliveredIds.contains(alert.concern().id()))
+                        .filter(alert -> !undeliveredConcernIds.contains(alert.concern().id()))
                         .toList());
     }
 
-    private boolean isAboutUntriedChannel(Concern problem) {
+    private boolean isAboutUntriedChannel(Concern concern) {
         return channels.stream()
                 .anyMatch(channel ->
-                        channel.isUntried() && channel.problemId(self).equals(problem.id()));
+                        channel.isFirstAttemptPending() && channel.failureConcernId(self).equals(concern.id()));
     }
 
-    Set<String> undeliveredIds() {
-        return outboxes.stream().flatMap(outbox -> outbox.pendingIds().stream()).collect(toSet());
+    Set<String> undeliveredConcernIds() {
+        return outboxes.stream().flatMap(outbox -> outbox.pendingConcernIds().stream()).collect(toSet());
     }
 
     /** Returns a problem for each kind of channel whose last attempt failed. */
-    List<Concern> problems() {
-        var problemsById = new TreeMap<String, Concern>();
+    List<Concern> deliveryConcerns() {
+        var concernsById = new TreeMap<String, Concern>();
         for (var channel : channels) {
             channel.lastFailure()
                     .ifPresent(failure ->
-                            problemsById.computeIfAbsent(
-                                    channel.problemId(self), id -> deliveryProblem(id, failure)));
+                            concernsById.computeIfAbsent(
+                                    channel.failureConcernId(self), id -> deliveryConcern(id, failure)));
         }
-        return List.copyOf(problemsById.values());
+        return List.copyOf(concernsById.values());
     }
 
-    private Concern deliveryProblem(String id, DeliveryResult failure) {
+    private Concern deliveryConcern(String id, DeliveryResult failure) {
         return Concern.notice(
                 id,
                 Kind.ALERTS,
@@ -222,28 +222,28 @@ final class AlertService {
     private AlertTracker.SenderRole senderRole(ObservedCluster cluster) {
         return AlertSenderElection.senderRole(
                 self,
-                reader.isCurrent(),
+                reader.isCaughtUp(),
                 isLeader.getAsBoolean(),
                 reader.nodes().stream().filter(NodeInfo::reachable).map(NodeInfo::name).toList(),
                 cluster.nodes().stream()
-                        .flatMap(node -> reader.report(node.name()).stream())
+                        .flatMap(node -> reader.latestReportOf(node.name()).stream())
                         .anyMatch(NodeReport::hasUndeliveredAlerts));
     }
 
     /** Sends a test alert through all channels in parallel, and waits for the results. */
-    List<DeliveryResult> test() {
+    List<DeliveryResult> sendTestAlert() {
         var alert =
-                testAlert("This test was requested on %s. No action is needed.".formatted(self));
+                newTestAlert("This test was requested on %s. No action is needed.".formatted(self));
         var attempts =
                 channels.stream()
                         .map(channel ->
                                 CompletableFuture.supplyAsync(
-                                        () -> channel.test(alert), Thread::startVirtualThread))
+                                        () -> channel.sendTestAlert(alert), Thread::startVirtualThread))
                         .toList();
         return attempts.stream().map(CompletableFuture::join).toList();
     }
 
-    private Alert testAlert(String explanation) {
+    private Alert newTestAlert(String explanation) {
         var now = clock.instant();
         return new Alert(
                 Alert.Transition.OPENED,

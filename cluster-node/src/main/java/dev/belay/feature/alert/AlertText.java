@@ -31,7 +31,7 @@ final class AlertText {
     static String json(Alert alert) {
         var fields = Json.MAPPER.createObjectNode();
         fields.put("text", title(alert) + "\n" + body(alert));
-        fields.put("over", alert.hasEnded());
+        fields.put("over", alert.isResolution());
         fields.put("occasion", alert.transition().name());
         fields.put("begun", alert.startedAt().toString());
         fields.set("concern", Json.MAPPER.valueToTree(alert.concern()));
@@ -52,7 +52,7 @@ final class AlertText {
 
     static String body(Alert alert) {
         var concern = alert.concern();
-        return alert.hasEnded()
+        return alert.isResolution()
                 ? (alert.transition() == Alert.Transition.CLOSED
                                 ? "Not fixed, but the affected VM, node or schedule was stopped or removed. Original problem: "
                                 : "Resolved. Original problem: ")

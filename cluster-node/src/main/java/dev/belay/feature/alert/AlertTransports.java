@@ -46,7 +46,7 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
             return trySend(name, sender, alert);
         }
 
-        DeliveryResult test(Alert alert) {
+        DeliveryResult sendTest(Alert alert) {
             return trySend(name, testSender, alert);
         }
     }
@@ -57,7 +57,7 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
             destinations.add(
                     new Destination("command", alert -> toResult("command", runCommand(alert))));
         }
-        if (!webhook.url().isEmpty() && !webhook.isMonitor()) {
+        if (!webhook.url().isEmpty() && !webhook.expectsPeriodicStatus()) {
             destinations.add(
                     new Destination(
                             "webhook",
@@ -78,20 +78,20 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         return destinations;
     }
 
-    private static DeliveryResult toResult(String channel, String error) {
+    private static DeliveryResult toResult(String destinationName, String error) {
         return error.isEmpty()
-                ? DeliveryResult.sent(channel)
-                : DeliveryResult.failed(channel, error);
+                ? DeliveryResult.sent(destinationName)
+                : DeliveryResult.failed(destinationName, error);
     }
 
-    private static DeliveryResult trySend(String name, Sender sender, Alert alert) {
+    private static DeliveryResult trySend(String destinationName, Sender sender, Alert alert) {
         try {
             return sender.send(alert);
         } catch (IOException | RuntimeException e) {
-            return DeliveryResult.failed(name, String.valueOf(e));
+            return DeliveryResult.failed(destinationName, String.valueOf(e));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            return DeliveryResult.failed(name, "interrupted");
+            return DeliveryResult.failed(destinationName, "interrupted");
         }
     }
 
@@ -104,7 +104,7 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
                 Map.of(
                         "BELAY_ALERT", AlertText.title(alert),
                         "BELAY_ALERT_TEXT", AlertText.body(alert),
-                        "BELAY_ALERT_OVER", String.valueOf(alert.hasEnded()));
+                        "BELAY_ALERT_OVER", String.valueOf(alert.isResolution()));
         var shell = Tool.of(List.of("sh", "-c", command)).withEnvironment(variables);
         var execution = shell.withInput(AlertText.json(alert)).start();
         var process = execution.process();
@@ -116,7 +116,7 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         if (process.exitValue() == 0) {
             return "";
         }
-        var output = execution.output(OUTPUT_DRAIN_TIMEOUT).getBytes(UTF_8);
+        var output = execution.awaitMessages(OUTPUT_DRAIN_TIMEOUT).getBytes(UTF_8);
         var truncatedOutput =
                 new String(output, 0, Math.min(output.length, MAX_OUTPUT_BYTES), UTF_8);
         return "exited with status %d. %s"

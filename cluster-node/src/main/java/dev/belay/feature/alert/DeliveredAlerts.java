@@ -27,7 +27,7 @@ final class DeliveredAlerts {
     private static final Logger LOG = LoggerFactory.getLogger(DeliveredAlerts.class);
 
     private static final ObjectMapper JSON =
-            Mappers.componentsOnly()
+            Mappers.fieldsOnlyBuilder()
                     .addModule(new JavaTimeModule())
                     .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
                     .build();

@@ -19,7 +19,7 @@ final class HeartbeatChannel implements AlertChannel {
     private static final Logger LOG = LoggerFactory.getLogger(HeartbeatChannel.class);
 
     private final String name;
-    private final Supplier<WebhookClient.Payload> payload;
+    private final Supplier<WebhookClient.Payload> payloadSupplier;
     private final BooleanSupplier isLeader;
     private final Duration interval;
     private volatile Optional<DeliveryResult> lastFailure = Optional.empty();
@@ -33,22 +33,22 @@ final class HeartbeatChannel implements AlertChannel {
     /**
      * Creates the channel.
      *
-     * @param payload supplies the request; a changed request is sent without waiting for the
+     * @param payloadSupplier supplies the request; a changed request is sent without waiting for the
      *     interval
      */
     HeartbeatChannel(
             String name,
-            Supplier<WebhookClient.Payload> payload,
+            Supplier<WebhookClient.Payload> payloadSupplier,
             BooleanSupplier isLeader,
             Duration interval) {
         this.name = name;
-        this.payload = payload;
+        this.payloadSupplier = payloadSupplier;
         this.isLeader = isLeader;
         this.interval = interval;
     }
 
     @Override
-    public void sendDue() {
+    public void sendDueMessages() {
         if (!isLeader.getAsBoolean()) {
             // A follower must not retry, because its calls would hide that the leader sends no
             // heartbeats. A former leader keeps reporting its last failure until the new leader has
@@ -58,7 +58,7 @@ final class HeartbeatChannel implements AlertChannel {
             }
             return;
         }
-        var currentPayload = Optional.of(payload.get());
+        var currentPayload = Optional.of(payloadSupplier.get());
         if (!currentPayload.equals(lastPayload) || lastCallAt.isOlderThan(interval)) {
             lastCallAt = TimeMark.now();
             lastPayload = currentPayload;
@@ -67,13 +67,13 @@ final class HeartbeatChannel implements AlertChannel {
     }
 
     @Override
-    public DeliveryResult test(Alert alert) {
+    public DeliveryResult sendTestAlert(Alert alert) {
         return callUrl();
     }
 
     private DeliveryResult callUrl() {
         try {
-            var result = new DeliveryResult(name, WebhookClient.send(payload.get()), "");
+            var result = new DeliveryResult(name, WebhookClient.send(payloadSupplier.get()), "");
             if (!result.error().isEmpty() && lastFailure.isEmpty()) {
                 LOG.warn("cannot call the {} URL, will retry: {}", name, result.error());
             }
@@ -92,12 +92,12 @@ final class HeartbeatChannel implements AlertChannel {
     }
 
     @Override
-    public String problemId(ServerName node) {
+    public String failureConcernId(ServerName node) {
         return AlertResolution.HEARTBEAT_ID_PREFIX + name;
     }
 
     @Override
-    public boolean isUntried() {
+    public boolean isFirstAttemptPending() {
         return !hasAttempted && isLeader.getAsBoolean();
     }
 }

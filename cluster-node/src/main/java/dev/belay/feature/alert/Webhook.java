@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 record Webhook(String url, String format) {
     static final Webhook NONE = new Webhook("", "auto");
 
-    private static final ObjectMapper JSON = Mappers.PLAIN;
+    private static final ObjectMapper MAPPER = Mappers.PLAIN;
 
     /**
      * Just below Discord's limit of 2000 characters, which is the lowest among the supported
@@ -40,7 +40,7 @@ record Webhook(String url, String format) {
      * The supported services. Auto-detection chooses the first service whose pattern matches the
      * URL's host and path.
      */
-    private enum Receiver {
+    private enum Service {
         SLACK("hooks\\.slack(-gov)?\\.com/services/.*|(\\w+\\.)?discord(app)?\\.com/.*/slack"),
         DISCORD("(\\w+\\.)?discord(app)?\\.com/.*"),
         TEAMS("[^/]*\\.(logic\\.azure|powerplatform|powerautomate)\\.(com|us)/.*"),
@@ -49,33 +49,33 @@ record Webhook(String url, String format) {
         UPTIME_KUMA(".*/api/push/\\w+"),
         JSON(".*");
 
-        private final String pattern;
+        private final String urlPattern;
 
-        Receiver(String pattern) {
-            this.pattern = pattern;
+        Service(String urlPattern) {
+            this.urlPattern = urlPattern;
         }
     }
 
-    private Receiver receiver() {
+    private Service service() {
         var hostAndPath =
                 url.toLowerCase(Locale.ROOT)
                         .replaceFirst("^https?://([^/?#]*@)?", "")
                         .replaceFirst("[?#].*", "")
                         .replaceFirst(":\\d+/", "/");
         return format.equals("auto")
-                ? Stream.of(Receiver.values())
-                        .filter(receiver -> hostAndPath.matches(receiver.pattern))
+                ? Stream.of(Service.values())
+                        .filter(service -> hostAndPath.matches(service.urlPattern))
                         .findFirst()
                         .orElseThrow()
-                : Receiver.valueOf(format.toUpperCase(Locale.ROOT).replace('-', '_'));
+                : Service.valueOf(format.toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
     /**
      * Returns whether the receiver expects a periodic {@link #statusPayload} instead of individual
      * alerts.
      */
-    boolean isMonitor() {
-        return !url.isEmpty() && receiver() == Receiver.UPTIME_KUMA;
+    boolean expectsPeriodicStatus() {
+        return !url.isEmpty() && service() == Service.UPTIME_KUMA;
     }
 
     /** Returns a push request for Uptime Kuma, with the status "down" while any alert is open. */
@@ -84,7 +84,7 @@ record Webhook(String url, String format) {
                 openAlerts.isEmpty()
                         ? "OK"
                         : openAlerts.stream().map(AlertText::title).collect(joining("; "));
-        return Payload.get(
+        return Payload.httpGet(
                 "%s?status=%s&msg=%s"
                         .formatted(
                                 url.replaceFirst("[?#].*", ""),
@@ -102,8 +102,8 @@ record Webhook(String url, String format) {
                 truncate(
                         (title + "\n" + AlertText.body(alert)).replace("](", "] ("),
                         MAX_TEXT_BYTES);
-        return switch (receiver()) {
-            case JSON, UPTIME_KUMA -> jsonPayload(JSON.readTree(AlertText.json(alert)));
+        return switch (service()) {
+            case JSON, UPTIME_KUMA -> jsonPayload(MAPPER.readTree(AlertText.json(alert)));
             case SLACK ->
                     jsonPayload(
                             Map.of(
@@ -130,7 +130,7 @@ record Webhook(String url, String format) {
                                     "Title",
                                     truncate(title, MAX_TITLE_BYTES).replaceAll("[^ -~]", "?"),
                                     "Priority",
-                                    !alert.hasEnded() && alert.concern().needsAttention()
+                                    !alert.isResolution() && alert.concern().needsAttention()
                                             ? "high"
                                             : "default"),
                             truncate(AlertText.body(alert), MAX_TEXT_BYTES));
@@ -142,8 +142,8 @@ record Webhook(String url, String format) {
         // depend on the generic JSON fields, which Belay 0.2.0 sent.
         var message =
                 format.equals("auto")
-                        ? (ObjectNode) JSON.readTree(AlertText.json(alert))
-                        : JSON.createObjectNode();
+                        ? (ObjectNode) MAPPER.readTree(AlertText.json(alert))
+                        : MAPPER.createObjectNode();
         var blocks =
                 message.put("type", "message")
                         .putArray("attachments")
@@ -167,7 +167,7 @@ record Webhook(String url, String format) {
 
     private Payload jsonPayload(Object body) throws IOException {
         return new Payload(
-                url, Map.of("Content-Type", "application/json"), JSON.writeValueAsString(body));
+                url, Map.of("Content-Type", "application/json"), MAPPER.writeValueAsString(body));
     }
 
     private static String truncate(String text, int maxBytes) {

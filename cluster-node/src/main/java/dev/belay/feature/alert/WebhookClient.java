@@ -48,7 +48,7 @@ final class WebhookClient {
      * @param body empty for a GET
      */
     record Payload(String url, Map<String, String> headers, String body) {
-        static Payload get(String url) {
+        static Payload httpGet(String url) {
             return new Payload(url, Map.of(), "");
         }
     }
@@ -59,7 +59,7 @@ final class WebhookClient {
      */
     static String send(Payload payload) throws InterruptedException {
         // Use a platform thread, because a DNS lookup would block a virtual thread's carrier.
-        var call = new FutureTask<>(() -> exchange(payload));
+        var call = new FutureTask<>(() -> sendAndDescribeError(payload));
         Threads.daemon("web-call").start(call);
         try {
             return redact(
@@ -75,7 +75,7 @@ final class WebhookClient {
         }
     }
 
-    private static String exchange(Payload payload) throws IOException, InterruptedException {
+    private static String sendAndDescribeError(Payload payload) throws IOException, InterruptedException {
         var userInfo = USER_INFO.matcher(payload.url());
         var request = HttpRequest.newBuilder().header("User-Agent", "Belay");
         if (userInfo.find()) {

@@ -6,7 +6,7 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.decision.backup.SnapshotRecord;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.model.BackupOptions;
 import dev.belay.model.ListedBackup;
@@ -26,7 +26,7 @@ import java.util.Set;
  * Lists a VM's backups and snapshots. The list merges two sources: the files on the servers, and
  * the snapshot records in the cluster log.
  */
-public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
+public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     static final int MIN_CLUSTER_VERSION = 3;
 
     /** Limits the VM IDs in a listing query, so that the query fits into one cluster message. */
@@ -78,19 +78,19 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
 
     Map<ServerName, ServerQueryHandler.BackupsListed> queryServers(BackupOwner owner) {
         // Servers that run Belay 0.3.0 or older accept only one ID.
-        var ids =
+        var vmIds =
                 owner.vmIds().reversed().stream()
                         .limit(
-                                reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION
+                                reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
                                         ? 1
                                         : MAX_VM_IDS)
                         .collect(joining(" "));
-        return owner.targets().isEmpty()
+        return owner.targetDirectories().isEmpty()
                 ? Map.of()
-                : Handlers.await(
-                        servers.askAll(replyTo ->
+                : HandlerGroup.await(
+                        serverQueries.askAll(replyTo ->
                                 new ServerQueryHandler.ListBackups(
-                                        owner.vm(), ids, owner.targets(), replyTo)));
+                                        owner.vm(), vmIds, owner.targetDirectories(), replyTo)));
     }
 
     List<BackupView> merge(
@@ -103,10 +103,10 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
         });
         var views = new ArrayList<BackupView>();
         serversByBackup.forEach(
-                (backup, serversWithAccess) -> views.add(view(owner, backup, serversWithAccess)));
+                (backup, serversWithAccess) -> views.add(toView(owner, backup, serversWithAccess)));
         for (var record : owner.snapshots()) {
             if (serversByBackup.keySet().stream().noneMatch(backup -> refersTo(record, backup))) {
-                views.add(view(owner, record, stateWhenNotFound(record, replies.keySet())));
+                views.add(toView(owner, record, stateWithoutFiles(record, replies.keySet())));
             }
         }
         views.sort(
@@ -126,7 +126,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                         || record.directory().endsWith("/" + backup.name()));
     }
 
-    private State stateWhenNotFound(SnapshotRecord record, Set<ServerName> respondingServers) {
+    private State stateWithoutFiles(SnapshotRecord record, Set<ServerName> respondingServers) {
         if (record.directory().isEmpty()) {
             return record.failed() ? State.FAILED : State.SAVING;
         }
@@ -137,7 +137,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                 : State.MISSING;
     }
 
-    private static BackupView view(BackupOwner owner, SnapshotRecord record, State state) {
+    private static BackupView toView(BackupOwner owner, SnapshotRecord record, State state) {
         var problem =
                 switch (state) {
                     case SAVING -> "It is still being saved";
@@ -163,7 +163,7 @@ public record BackupCatalog(ClusterReader reader, ServerQueries servers) {
                 List.of());
     }
 
-    private static BackupView view(
+    private static BackupView toView(
             BackupOwner owner, ListedBackup backup, List<ServerName> servers) {
         return new BackupView(
                 backup.snapshot().orElse(backup.name()),

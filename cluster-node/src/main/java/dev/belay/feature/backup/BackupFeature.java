@@ -17,7 +17,7 @@ public final class BackupFeature {
     private BackupFeature() {}
 
     public static Feature of(NodeContext node) {
-        var starter =
+        var backupStarter =
                 new BackupStarter(
                         node.reader(),
                         node.entities(),
@@ -28,30 +28,30 @@ public final class BackupFeature {
                 new BackupScheduler(
                         node.reader(),
                         node.entities(),
-                        withTaskTracking(starter, node.tasks()),
+                        withTaskTracking(backupStarter, node.tasks()),
                         node.journal()::isLeader,
                         node.system(),
                         Clock.systemUTC());
         var history = node.model().backupHistory();
-        var recorder =
+        var snapshotRecorder =
                 new SnapshotRecorder(
                         node.reader(),
                         node.entities(),
                         history.owners(),
                         node.settings().self().name());
         var removalGuard = new ClusterRemovalGuard(node.reader(), node.entities());
-        node.hypervisor().ifPresent(server -> server.backups().setRemovalGuard(removalGuard));
+        node.inspector().ifPresent(inspector -> inspector.backups().setRemovalGuard(removalGuard));
         return new Feature(
-                api -> resources(api, starter, history, recorder),
+                api -> resources(api, backupStarter, history, snapshotRecorder),
                 new PeriodicTask("daily-backups", "run scheduled backups", scheduler::poll),
-                new BackupReconciler(node, recorder).task());
+                new BackupReconciler(node, snapshotRecorder).task());
     }
 
-    private static BackupService withTaskTracking(BackupService backups, TaskRegistry tasks) {
-        return (vm, parameters, options) -> {
-            var name = vm.name();
+    private static BackupService withTaskTracking(BackupService backupService, TaskRegistry tasks) {
+        return (vmState, parameters, options) -> {
+            var name = vmState.name();
             var title = "Scheduled backup of " + name;
-            return backups.start(vm, parameters, options)
+            return backupService.start(vmState, parameters, options)
                     .thenApply(startReply ->
                             startReply.map(progress ->
                                     tasks.track("backUpVm", title, Optional.of(name), progress)));
@@ -60,13 +60,13 @@ public final class BackupFeature {
 
     public static List<Resource> resources(
             ApiContext api,
-            BackupService backups,
+            BackupService backupService,
             BackupHistory history,
-            SnapshotRecorder recorder) {
-        var backupResource = new BackupResource(api, backups);
+            SnapshotRecorder snapshotRecorder) {
+        var backupResource = new BackupResource(api, backupService);
         var catalog = new BackupCatalog(api.reader(), api.servers());
         var snapshotResource =
-                new SnapshotResource(api, backupResource, catalog, history.owners(), recorder);
+                new SnapshotResource(api, backupResource, catalog, history.owners(), snapshotRecorder);
         return List.of(
                 backupResource,
                 new BackupPlanResource(api, history.owners()),

@@ -75,13 +75,13 @@ final class BackupMonitor {
             throws InterruptedException, ExecutionException {
         var lines = progress.runWith(Sink.queue(), system);
         try {
-            return read(lines);
+            return readUntilResult(lines);
         } finally {
             lines.cancel();
         }
     }
 
-    private Optional<BackupAttempt> read(SinkQueueWithCancel<ProgressLine> lines)
+    private Optional<BackupAttempt> readUntilResult(SinkQueueWithCancel<ProgressLine> lines)
             throws InterruptedException, ExecutionException {
         var nextLine = lines.pull().toCompletableFuture();
         while (shouldContinue.getAsBoolean()) {

@@ -31,10 +31,10 @@ final class BackupParametersFactory {
      * Returns the parameters for a backup that starts now.
      *
      * @param targetDirectory the parent of the new backup's directory
-     * @param keep see {@link BackupParameters#keep}
+     * @param keepCount see {@link BackupParameters#keepCount}
      */
     static BackupParameters create(
-            ClusterReader reader, VmSpec spec, String targetDirectory, int keep, Instant now) {
+            ClusterReader reader, VmSpec spec, String targetDirectory, int keepCount, Instant now) {
         var directory =
                 "%s/%s-%s"
                         .formatted(
@@ -42,7 +42,7 @@ final class BackupParametersFactory {
                                 spec.name(),
                                 TIMESTAMP_FORMAT.format(now));
         return new BackupParameters(
-                directory, restoreSpecJson(spec, directory), keep, directoriesInUse(reader));
+                directory, restoreSpecJson(spec, directory), keepCount, directoriesInUse(reader));
     }
 
     /**
@@ -51,10 +51,10 @@ final class BackupParametersFactory {
      */
     static Set<String> directoriesInUse(ClusterReader reader) {
         return reader.vms().stream()
-                .flatMap(vm ->
+                .flatMap(state ->
                         Stream.concat(
-                                vm.vm().diskHistory().withoutUnneededImages(vm.spec()).files(),
-                                vm.vm().intent().revert().stream()
+                                state.vm().diskHistory().withoutUnneededImages(state.spec()).files(),
+                                state.vm().intent().revert().stream()
                                         .flatMap(revert -> revert.spec().files())))
                 .map(path -> String.valueOf(Path.of(path).getParent()))
                 .collect(toSet());
@@ -68,7 +68,7 @@ final class BackupParametersFactory {
         // Belay launches a restored or cloned VM itself, even if the original VM was adopted from
         // libvirt.
         var fields =
-                SpecFields.of(
+                SpecFields.toJson(
                         spec.adopted().isEmpty()
                                 ? spec
                                 : spec.withAdopted(Optional.empty()).withScreen(Optional.of(true)));

@@ -16,13 +16,13 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 record BackupPinResource(BackupPins pins) implements Resource {
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("pinBackup", this::pin);
-        routes.onNamed("unpinBackup", this::unpin);
+        routes.onWithPathParameter("pinBackup", this::pin);
+        routes.onWithPathParameter("unpinBackup", this::unpin);
     }
 
-    private HttpResponse pin(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "folder");
-        var id = authorizedPinId(name, request);
+    private HttpResponse pin(String pinName, HttpRequest request) {
+        var query = QueryParameters.parseAndValidate(request, "folder");
+        var id = authorizedPinId(pinName, request);
         var directory = query.text("folder").orElse("").replaceFirst("/$", "");
         if (!directory.matches("/\\P{Cntrl}{1,1100}")) {
             throw ProblemException.invalidParameter(
@@ -33,9 +33,9 @@ record BackupPinResource(BackupPins pins) implements Resource {
         return HttpResponse.create().withStatus(204);
     }
 
-    private HttpResponse unpin(String name, HttpRequest request) {
-        QueryParameters.of(request);
-        pins.unpin(authorizedPinId(name, request));
+    private HttpResponse unpin(String pinName, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        pins.unpin(authorizedPinId(pinName, request));
         return HttpResponse.create().withStatus(204);
     }
 
@@ -43,13 +43,13 @@ record BackupPinResource(BackupPins pins) implements Resource {
      * Authorizes the caller, validates the name, and returns the pin's ID. The ID has a prefix so
      * that clients cannot release the pins and locks that nodes hold.
      */
-    private static String authorizedPinId(String name, HttpRequest request) {
+    private static String authorizedPinId(String pinName, HttpRequest request) {
         BackupResource.requireAccessToAllVms(Caller.of(request));
-        if (!name.matches("[A-Za-z0-9-]{1,60}")) {
+        if (!pinName.matches("[A-Za-z0-9-]{1,60}")) {
             throw ProblemException.invalidParameter(
-                    "Invalid pin name '%s'.".formatted(QueryParameters.toDisplayText(name)),
+                    "Invalid pin name '%s'.".formatted(QueryParameters.toDisplayText(pinName)),
                     "Use 1 to 60 letters, digits or '-', such as a UUID.");
         }
-        return "client-" + name;
+        return "client-" + pinName;
     }
 }

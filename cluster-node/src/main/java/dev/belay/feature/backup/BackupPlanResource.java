@@ -66,29 +66,29 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     @Override
     public void register(RouteTable routes) {
         routes.on("listBackupPlans", this::list);
-        routes.onNamed("planBackups", this::setPlan);
-        routes.onNamed("endBackups", this::removePlan);
+        routes.onWithPathParameter("planBackups", this::setPlan);
+        routes.onWithPathParameter("endBackups", this::removePlan);
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
-        return api.respondWith(views(api.state(Singletons.BACKUPS), Caller.of(request)));
+        QueryParameters.parseAndValidate(request);
+        return api.respondWith(views(api.state(Singletons.BACKUP_PLANS), Caller.of(request)));
     }
 
     private HttpResponse setPlan(String name, HttpRequest request) {
-        var caller = authorize(request);
+        var caller = validateAndAuthorize(request);
         var schedule =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "to, keep, at and zone",
                         BackupPlanResource::parseSchedule);
         var vm = VmResource.parseName(name);
-        requireBackupSupport(VmResource.find(api, vm));
+        requireBackupSupport(VmResource.requireVm(api, vm));
         return submit(caller, new PlanBackups(vm, Optional.of(schedule)));
     }
 
-    private static void requireBackupSupport(Present vm) {
-        BackupParameters.unsupportedReason(vm.spec())
+    private static void requireBackupSupport(Present state) {
+        BackupParameters.unsupportedReason(state.spec())
                 .ifPresent(reason -> {
                     throw ProblemException.conflict(
                             reason + " Nothing was changed.", "Backups require mirrored disks.");
@@ -100,17 +100,17 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
      * rejected as a likely typo.
      */
     private HttpResponse removePlan(String name, HttpRequest request) {
-        var caller = authorize(request);
+        var caller = validateAndAuthorize(request);
         var vm = VmResource.parseName(name);
         var command = new PlanBackups(vm, Optional.empty());
-        if (api.state(Singletons.BACKUPS).find(vm).isEmpty()) {
-            VmResource.find(api, vm);
+        if (api.state(Singletons.BACKUP_PLANS).find(vm).isEmpty()) {
+            VmResource.requireVm(api, vm);
         }
         return submit(caller, command);
     }
 
-    private static Caller authorize(HttpRequest request) {
-        QueryParameters.of(request);
+    private static Caller validateAndAuthorize(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         BackupResource.requireAccessToAllVms(caller);
         return caller;
@@ -127,7 +127,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                 expectedFormat,
                                 text -> text.startsWith("/")),
                         expectedFormat);
-        int keep = fields.number("keep", 1, BackupResource.MAX_KEEP, Optional.of(0));
+        int keepCount = fields.number("keep", 1, BackupResource.MAX_KEEP_COUNT, Optional.of(0));
         var hourAndMinute =
                 fields.text(
                                 "at",
@@ -138,7 +138,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                         .split(":", -1);
         return new DailySchedule(
                 directory,
-                keep,
+                keepCount,
                 Integer.parseInt(hourAndMinute[0]),
                 Integer.parseInt(hourAndMinute[1]),
                 fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"));
@@ -153,10 +153,10 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
                                         "/api/v1/backups"),
                                 api.entities()
                                         .request(
-                                                Singletons.BACKUPS,
+                                                Singletons.BACKUP_PLANS,
                                                 command,
                                                 Optional.of(caller.auditEvent(command))),
-                                ReplyAwaiter.mapByReason(Code.CONFLICT, "Nothing was changed."));
+                                ReplyAwaiter.asProblemByReason(Code.CONFLICT, "Nothing was changed."));
         return Responses.json(200, views(plans, caller));
     }
 
@@ -165,7 +165,7 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         return plans.plans().stream()
                 .filter(plan -> caller.canAccess(plan.vm()))
                 .map(plan ->
-                        owners.hasInheritedSchedule(plan.vm())
+                        owners.isScheduleLeftByUnrelatedVm(plan.vm())
                                 ? BackupPlan.of(plan.vm(), plan.schedule(), plan.createdAt())
                                 : plan)
                 .map(plan -> BackupPlanView.of(plan, now))

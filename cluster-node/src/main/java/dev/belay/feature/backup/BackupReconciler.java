@@ -52,13 +52,13 @@ final class BackupReconciler {
     }
 
     private void reconcile() {
-        if (node.reader().version() < SnapshotRecord.MIN_CLUSTER_VERSION
+        if (node.reader().clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
                 || !node.isCaughtUp().getAsBoolean()
-                || !node.reader().isCurrent()) {
+                || !node.reader().isCaughtUp()) {
             return;
         }
         boolean isLeader = node.journal().isLeader();
-        recorder.finalizeAbandoned(isLeader);
+        recorder.finalizeAbandonedSnapshots(isLeader);
         if (isLeader) {
             restartInheritedSchedules();
             if (nextScanAt.hasPassed()) {
@@ -71,13 +71,13 @@ final class BackupReconciler {
     }
 
     private void restartInheritedSchedules() {
-        for (var plan : node.reader().state(Singletons.BACKUPS).plans()) {
-            if (owners.hasInheritedSchedule(plan.vm())) {
+        for (var plan : node.reader().state(Singletons.BACKUP_PLANS).plans()) {
+            if (owners.isScheduleLeftByUnrelatedVm(plan.vm())) {
                 var restart = new BackupPlanInput.RestartSchedule(plan.vm(), plan.createdAt());
                 var _ =
                         Await.result(
                                 node.entities()
-                                        .request(Singletons.BACKUPS, restart, Optional.empty()));
+                                        .request(Singletons.BACKUP_PLANS, restart, Optional.empty()));
             }
         }
     }
@@ -88,7 +88,7 @@ final class BackupReconciler {
      */
     private void recordLegacySnapshots(BackupOwner owner) {
         var replies = catalog.queryServers(owner);
-        boolean isComplete =
+        boolean isScanComplete =
                 node.reader().nodes().stream()
                         .filter(member -> member.role().equals("server"))
                         .allMatch(server -> replies.containsKey(server.name()));
@@ -103,10 +103,10 @@ final class BackupReconciler {
                                 backup.servers().getFirst(),
                                 backup.directory(),
                                 "");
-                isComplete &= recorder.record(owner.vm(), record);
+                isScanComplete &= recorder.store(owner.vm(), record);
             }
         }
-        if (isComplete) {
+        if (isScanComplete) {
             scannedOwnerIds.add(owner.id());
         }
     }
@@ -117,7 +117,7 @@ final class BackupReconciler {
      */
     private boolean isUnrecorded(BackupCatalog.BackupView backup) {
         var owner = owners.findById(backup.vmId()).orElseThrow();
-        return owner.backups().keySet().stream()
+        return owner.diskNamesByBackup().keySet().stream()
                         .anyMatch(name -> backup.directory().endsWith("/" + name))
                 && owner.snapshots().stream()
                         .noneMatch(record -> record.directory().equals(backup.directory()));

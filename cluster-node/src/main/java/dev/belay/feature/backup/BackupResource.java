@@ -24,35 +24,35 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /** Serves {@code /vms/{name}/backup}, which starts a backup and streams its progress. */
 final class BackupResource implements Resource {
-    static final int MAX_KEEP = 10_000;
+    static final int MAX_KEEP_COUNT = 10_000;
 
     private final ClusterReader reader;
     private final TaskRegistry tasks;
-    private final BackupService backups;
+    private final BackupService backupService;
     private final ReplyAwaiter replyAwaiter;
 
     private final Function<VmName, Present> vmFinder;
 
-    BackupResource(ApiContext api, BackupService backups) {
+    BackupResource(ApiContext api, BackupService backupService) {
         this.reader = api.reader();
         this.tasks = api.tasks();
-        this.backups = backups;
+        this.backupService = backupService;
         this.replyAwaiter =
                 new ReplyAwaiter(
-                        api.limits().requestTimeout().plus(FileSystemFreeze.MANUAL_BACKUP_TIMEOUT));
+                        api.limits().requestTimeout().plus(FileSystemFreeze.MANUAL_FREEZE_TIMEOUT));
 
-        this.vmFinder = vm -> VmResource.find(api, vm);
+        this.vmFinder = vm -> VmResource.requireVm(api, vm);
     }
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("backUpVm", this::backUp);
+        routes.onWithPathParameter("backUpVm", this::backUp);
     }
 
     private HttpResponse backUp(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "to", "keep", "series", "acceptMount", "full");
+        var query = QueryParameters.parseAndValidate(request, "to", "keep", "series", "acceptMount", "full");
         requireAccessToAllVms(Caller.of(request));
-        int keepCount = (int) query.number("keep", 1, MAX_KEEP).orElse(0);
+        int keepCount = (int) query.number("keep", 1, MAX_KEEP_COUNT).orElse(0);
         var targetDirectory =
                 query.text("to")
                         .filter(path -> path.matches("/\\P{Cntrl}{0,1000}"))
@@ -80,7 +80,7 @@ final class BackupResource implements Resource {
         var state = vmFinder.apply(vm);
         var startReply =
                 replyAwaiter.awaitWithTimeout(
-                        backups.start(
+                        backupService.start(
                                 state,
                                 BackupParametersFactory.create(
                                         reader,

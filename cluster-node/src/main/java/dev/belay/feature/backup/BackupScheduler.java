@@ -29,7 +29,7 @@ final class BackupScheduler {
 
     private final ClusterReader reader;
     private final EntityRequests entities;
-    private final BackupService backups;
+    private final BackupService backupService;
     private final BooleanSupplier isLeader;
     private final ActorSystem<?> system;
     private final Clock clock;
@@ -44,27 +44,27 @@ final class BackupScheduler {
     BackupScheduler(
             ClusterReader reader,
             EntityRequests entities,
-            BackupService backups,
+            BackupService backupService,
             BooleanSupplier isLeader,
             ActorSystem<?> system,
             Clock clock) {
         this.reader = reader;
         this.entities = entities;
-        this.backups = backups;
+        this.backupService = backupService;
         this.isLeader = isLeader;
         this.system = system;
         this.clock = clock;
     }
 
     void poll() throws InterruptedException {
-        var plans = reader.state(Singletons.BACKUPS);
-        unconfirmedResult = unconfirmedResult.filter(result -> result.isNewTo(plans));
+        var plans = reader.state(Singletons.BACKUP_PLANS);
+        unconfirmedResult = unconfirmedResult.filter(result -> result.isNotYetRecordedIn(plans));
         if (unconfirmedResult.isEmpty()
                 && !plans.plans().isEmpty()
                 && isLeader.getAsBoolean()
-                && reader.isCurrent()) {
+                && reader.isCaughtUp()) {
             var duePlan =
-                    plans.nextDue(clock.instant(), vm -> findVmWithCompleteDisks(vm).isPresent());
+                    plans.nextDue(clock.instant(), vm -> findVmReadyForBackup(vm).isPresent());
             if (duePlan.isPresent()) {
                 unconfirmedResult = runBackup(duePlan.get());
             }
@@ -74,7 +74,7 @@ final class BackupScheduler {
         }
     }
 
-    private Optional<Present> findVmWithCompleteDisks(VmName name) {
+    private Optional<Present> findVmReadyForBackup(VmName name) {
         return reader.vms().stream()
                 .filter(vm -> vm.name().equals(name) && !CompleteDiskCopies.of(vm).isEmpty())
                 .findFirst();
@@ -85,8 +85,8 @@ final class BackupScheduler {
      * aborted, in which case it stays due.
      */
     private Optional<RecordAttempt> runBackup(BackupPlan plan) throws InterruptedException {
-        var vm = findVmWithCompleteDisks(plan.vm());
-        if (vm.isEmpty()) {
+        var state = findVmReadyForBackup(plan.vm());
+        if (state.isEmpty()) {
             return Optional.empty();
         }
         var schedule = plan.schedule();
@@ -94,28 +94,28 @@ final class BackupScheduler {
         var parameters =
                 BackupParametersFactory.create(
                         reader,
-                        vm.get().vm().spec(),
+                        state.get().vm().spec(),
                         schedule.directory(),
                         schedule.keep(),
                         startedAt);
         LOG.info("starting daily backup of {} to {}", plan.vm(), parameters.directory());
         return new BackupMonitor(system, clock, startedAt, () -> shouldContinue(plan))
-                .awaitResult(backups.start(vm.get(), parameters, BackupOptions.DAILY))
+                .awaitResult(backupService.start(state.get(), parameters, BackupOptions.DAILY))
                 .map(attempt -> new RecordAttempt(plan.vm(), plan.createdAt(), attempt));
     }
 
     private boolean shouldContinue(BackupPlan plan) {
         return isLeader.getAsBoolean()
-                && reader.state(Singletons.BACKUPS)
+                && reader.state(Singletons.BACKUP_PLANS)
                         .find(plan.vm())
-                        .filter(plan::isSameSchedule)
+                        .filter(plan::isSamePlanAs)
                         .isPresent();
     }
 
     private void recordResult(RecordAttempt result) throws InterruptedException {
         try {
             var _ =
-                    entities.request(Singletons.BACKUPS, result, Optional.empty())
+                    entities.request(Singletons.BACKUP_PLANS, result, Optional.empty())
                             .toCompletableFuture()
                             .get();
         } catch (ExecutionException e) {

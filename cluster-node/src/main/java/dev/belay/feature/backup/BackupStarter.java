@@ -18,7 +18,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.feature.vm.DiskJobRecorder;
 import dev.belay.feature.vm.VmQueries;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.BackupOptions;
@@ -58,28 +58,28 @@ record BackupStarter(
 
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> start(
-            VmState.Present vm, BackupParameters parameters, BackupOptions options) {
+            VmState.Present state, BackupParameters parameters, BackupOptions options) {
         // This is not a handler, because a frozen guest must not wait for other API requests.
         return CompletableFuture.supplyAsync(
-                () -> startBlocking(vm, parameters, options), Thread::startVirtualThread);
+                () -> startBlocking(state, parameters, options), Thread::startVirtualThread);
     }
 
     private Reply<Source<ProgressLine, ?>> startBlocking(
-            VmState.Present vm, BackupParameters parameters, BackupOptions options) {
-        var spec = vm.spec();
-        boolean isStopped = vm instanceof VmState.Stopped;
-        boolean isClusterUpgrading = reader.versionRefusal(JOBS_MIN_CLUSTER_VERSION).isPresent();
-        var diskCopies = CompleteDiskCopies.of(vm);
+            VmState.Present state, BackupParameters parameters, BackupOptions options) {
+        var spec = state.spec();
+        boolean isStopped = state instanceof VmState.Stopped;
+        boolean isLegacyCluster = reader.errorIfVersionBelow(JOBS_MIN_CLUSTER_VERSION).isPresent();
+        var diskCopies = CompleteDiskCopies.of(state);
         var historyContext = history.contextFor(spec, parameters.directory(), options);
         var refusal =
-                reader.versionRefusal(
+                reader.errorIfVersionBelow(
                                 isStopped
                                         ? JOBS_MIN_CLUSTER_VERSION
                                         : BackupScheduler.MIN_CLUSTER_VERSION)
                         .or(() -> BackupParameters.unsupportedReason(spec))
-                        .or(() -> DiskJobConflicts.jobRejectionReason(vm, reader.view()))
+                        .or(() -> DiskJobConflicts.jobRejectionReason(state, reader.view()))
                         .or(() ->
-                                Optional.of(CompleteDiskCopies.unavailableReason(vm))
+                                Optional.of(CompleteDiskCopies.unavailableReason(state))
                                         .filter(_ -> diskCopies.isEmpty()))
                         .or(() ->
                                 Optional.of(
@@ -94,14 +94,14 @@ record BackupStarter(
                                 new BackupJob(
                                         parameters,
                                         disks,
-                                        historyContext.filter(_ -> !isClusterUpgrading)))
+                                        historyContext.filter(_ -> !isLegacyCluster)))
                         .toList();
         var startReply =
                 isStopped
                         ? startOnFirstAvailable(jobs)
-                        : new FileSystemFreeze(new VmQueries(reader, servers)::open, system)
+                        : new FileSystemFreeze(new VmQueries(reader, servers)::openGuestStreams, system)
                                 .withFrozenFileSystems(
-                                        vm,
+                                        state,
                                         options.series().equals(BackupOptions.DAILY.series()),
                                         () -> startOnFirstAvailable(jobs));
         boolean usesVss = !isStopped && spec.guestAgent() && spec.guestOs() == GuestOs.WINDOWS;
@@ -109,7 +109,7 @@ record BackupStarter(
                 usesVss && !history.hasBackup(spec.name())
                         ? FileSystemFreeze.withWarning(startReply, FileSystemFreeze.VSS_WARNING)
                         : startReply;
-        return isClusterUpgrading && parameters.keep() > 0
+        return isLegacyCluster && parameters.keepCount() > 0
                 ? FileSystemFreeze.withWarning(
                         replyWithVssWarning, BackupWriter.RETENTION_PAUSED_WARNING)
                 : replyWithVssWarning;
@@ -124,7 +124,7 @@ record BackupStarter(
         for (var job : jobs) {
             var reply = recordDiskJob(job, send(job));
             if (!(reply instanceof Reply.Refused<Source<ProgressLine, ?>>(_, var reason))) {
-                return job.history().isPresent()
+                return job.context().isPresent()
                         ? reply.map(progress -> recordOnCompletion(job.disks().vm(), progress))
                         : reply;
             }
@@ -146,13 +146,13 @@ record BackupStarter(
     private Reply<Source<ProgressLine, ?>> recordDiskJob(
             BackupJob job, Reply<Source<ProgressLine, ?>> reply) {
         boolean isSnapshot =
-                job.history().flatMap(context -> context.options().snapshot()).isPresent();
-        return job.disks() instanceof BackupJob.InUse(var runRight)
+                job.context().flatMap(context -> context.options().snapshotName()).isPresent();
+        return job.disks() instanceof BackupJob.DisksInUse(var replicaId)
                 ? new DiskJobRecorder(reader, entities)
                         .recordIfStarted(
                                 reply,
                                 isSnapshot ? DiskJob.Kind.SNAPSHOT : DiskJob.Kind.BACKUP,
-                                runRight)
+                                replicaId)
                 : reply;
     }
 
@@ -162,7 +162,7 @@ record BackupStarter(
             return Reply.conflict("the server is unreachable; bring it back online");
         }
         try {
-            return Handlers.await(servers.open(server, replyTo -> startMessage(job, replyTo)))
+            return HandlerGroup.await(servers.openStream(server, replyTo -> startMessage(job, replyTo)))
                     .map(ProgressChannel::decode);
         } catch (RuntimeException _) {
             return Reply.conflict(
@@ -172,11 +172,11 @@ record BackupStarter(
 
     private static ServerNode.Message startMessage(
             BackupJob job, ActorRef<ServerQueryHandler.ChannelOpened> replyTo) {
-        if (job.history().isEmpty() && job.disks() instanceof BackupJob.InUse(var runRight)) {
+        if (job.context().isEmpty() && job.disks() instanceof BackupJob.DisksInUse(var replicaId)) {
             // A server that runs Belay 0.2.0 would choose the backups to prune by their names
             // alone, so disable pruning.
             return new ServerQueryHandler.StartLegacyBackup(
-                    runRight,
+                    replicaId,
                     new BackupParameters(
                             job.parameters().directory(),
                             job.parameters().specification(),
@@ -205,7 +205,7 @@ record BackupStarter(
                         line.result().path("fileSystem").asText(),
                         line.removedBackups());
         return entities.request(
-                        Singletons.BACKUPS,
+                        Singletons.BACKUP_PLANS,
                         new BackupPlanInput.RecordBackup(vm, backup),
                         Optional.empty())
                 .handle((_, failure) ->

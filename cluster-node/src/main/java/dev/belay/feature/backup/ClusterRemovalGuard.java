@@ -23,31 +23,31 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
 
     @Override
     public void remove(String directory, Removal removal) throws IOException {
-        if (reader.version() < BackupLocks.MIN_CLUSTER_VERSION) {
+        if (reader.clusterVersion() < BackupLocks.MIN_CLUSTER_VERSION) {
             removal.run(BackupParametersFactory.directoriesInUse(reader));
             return;
         }
         var lockId = UUID.randomUUID().toString();
         try {
-            var locks = request(new BackupLocks.LockBackup(lockId, directory, true));
+            var updatedLocks = updateLocks(new BackupLocks.LockBackup(lockId, directory, true));
             // Wait until the lock appears in this node's view of the cluster log. If a restore
             // released its pin before the lock was taken, the view then also contains the restored
             // VM.
-            if (locks.isEmpty()
+            if (updatedLocks.isEmpty()
                     || !Await.until(
                             CATCH_UP_TIMEOUT,
                             () -> reader.state(Singletons.BACKUP_LOCKS).contains(lockId))) {
                 throw new IOException("the cluster did not confirm that no restore needs it");
             }
-            var neededDirectories = new HashSet<>(locks.get().pinnedDirectories());
+            var neededDirectories = new HashSet<>(updatedLocks.get().pinnedDirectories());
             neededDirectories.addAll(BackupParametersFactory.directoriesInUse(reader));
             removal.run(neededDirectories);
         } finally {
-            var _ = request(new BackupLocks.UnlockBackup(lockId));
+            var _ = updateLocks(new BackupLocks.UnlockBackup(lockId));
         }
     }
 
-    private Optional<BackupLocks> request(BackupLocks.Input input) {
+    private Optional<BackupLocks> updateLocks(BackupLocks.Input input) {
         return Await.result(
                 entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty())
                         .handle((reply, _) ->

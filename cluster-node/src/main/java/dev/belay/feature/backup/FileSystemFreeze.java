@@ -2,10 +2,10 @@ package dev.belay.feature.backup;
 
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.job.ProgressLine;
 import dev.belay.replica.GuestEndpoint;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiFunction;
@@ -24,14 +24,14 @@ import org.apache.pekko.stream.javadsl.Source;
  * @param guestConnector opens a stream to one of a guest's endpoints
  */
 record FileSystemFreeze(
-        BiFunction<VmState.Present, GuestEndpoint, CompletionStage<Reply<GuestStreams>>>
+        BiFunction<VmState.Present, GuestEndpoint, CompletionStage<Reply<RemoteStreams>>>
                 guestConnector,
         ActorSystem<?> system) {
     /**
      * The longest that a manual backup waits for the freeze. It is short because the client's
      * request times out after 30 s.
      */
-    static final Duration MANUAL_BACKUP_TIMEOUT = Duration.ofSeconds(15);
+    static final Duration MANUAL_FREEZE_TIMEOUT = Duration.ofSeconds(15);
 
     static final String VSS_WARNING =
             "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
@@ -42,31 +42,31 @@ record FileSystemFreeze(
      * @param startBackup must block until the backup has captured its view of the disks
      */
     Reply<Source<ProgressLine, ?>> withFrozenFileSystems(
-            VmState.Present vm,
+            VmState.Present state,
             boolean isScheduled,
             Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
-        var guestTimeout = vm.spec().guestOs().freezeTimeout();
+        var guestTimeout = state.spec().guestOs().freezeTimeout();
         var timeout =
-                isScheduled || guestTimeout.compareTo(MANUAL_BACKUP_TIMEOUT) < 0
+                isScheduled || guestTimeout.compareTo(MANUAL_FREEZE_TIMEOUT) < 0
                         ? guestTimeout
-                        : MANUAL_BACKUP_TIMEOUT;
-        if (!vm.spec().guestAgent()) {
+                        : MANUAL_FREEZE_TIMEOUT;
+        if (!state.spec().guestAgent()) {
             return startBackup.get();
         }
-        if (!(vm instanceof VmState.Running)) {
+        if (!(state instanceof VmState.Running)) {
             return withNotFrozenWarning(
                     startBackup.get(), "the VM is in lockstep or still syncing");
         }
-        Reply<GuestStreams> reply;
+        Reply<RemoteStreams> reply;
         try {
-            reply = Handlers.await(guestConnector.apply(vm, GuestEndpoint.FILES), timeout);
+            reply = HandlerGroup.await(guestConnector.apply(state, GuestEndpoint.FILES), timeout);
         } catch (RuntimeException _) {
             reply = Reply.conflict("the guest agent did not respond in time");
         }
         return switch (reply) {
-            case Reply.Done<GuestStreams>(var freezeStream) ->
+            case Reply.Done<RemoteStreams>(var freezeStream) ->
                     startThenThaw(freezeStream, startBackup);
-            case Reply.Refused<GuestStreams>(_, var reason) ->
+            case Reply.Refused<RemoteStreams>(_, var reason) ->
                     withNotFrozenWarning(startBackup.get(), reason);
         };
     }
@@ -76,7 +76,7 @@ record FileSystemFreeze(
      * when the stream closes, or after a few seconds at the latest.
      */
     private Reply<Source<ProgressLine, ?>> startThenThaw(
-            GuestStreams freezeStream, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
+            RemoteStreams freezeStream, Supplier<Reply<Source<ProgressLine, ?>>> startBackup) {
         var killSwitchAndCompletion =
                 freezeStream
                         .readOnlySource()

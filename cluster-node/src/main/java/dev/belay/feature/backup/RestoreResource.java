@@ -10,7 +10,7 @@ import dev.belay.feature.vm.VmResource;
 import dev.belay.feature.vm.VmRestorer;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -41,14 +41,14 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("revertVm", this::revert);
-        routes.onNamed("undoRevert", this::undo);
-        routes.onNamed("cloneVm", this::cloneVm);
-        routes.onNamed("restoreVm", this::restore);
+        routes.onWithPathParameter("revertVm", this::revert);
+        routes.onWithPathParameter("undoRevert", this::undoRevert);
+        routes.onWithPathParameter("cloneVm", this::cloneVm);
+        routes.onWithPathParameter("restoreVm", this::restore);
     }
 
     private HttpResponse revert(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "to");
+        var query = QueryParameters.parseAndValidate(request, "to");
         var backupName = SnapshotResource.requiredParameter(query, "to");
         var vm = VmResource.parseName(name);
         var owner = snapshotResource.findOwner(vm, query);
@@ -62,29 +62,29 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private RestoreAction revertAction(BackupOwner owner, HttpRequest request) {
         var vm = owner.vm();
         return (spec, restoredBytes) -> {
-            var currentVm = VmResource.find(api, vm);
+            var vmState = VmResource.requireVm(api, vm);
             if (!history.owners().findByName(vm).orElseThrow().vmIds().equals(owner.vmIds())) {
                 throw SnapshotResource.conflict(
                         "VM '%s' was replaced during the verification.".formatted(vm),
                         "List its snapshots: belay vm snapshots " + vm);
             }
-            return completionLine(vm, restorer(request).revert(currentVm, spec, restoredBytes));
+            return successResult(vm, restorer(request).revert(vmState, spec, restoredBytes));
         };
     }
 
-    private HttpResponse undo(String name, HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse undoRevert(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var vm = VmResource.parseName(name);
-        var currentVm = VmResource.find(api, vm);
-        var view = restorer(request).undoRevert(currentVm.vm(), history.vmBeforeRevert(vm));
+        var vmState = VmResource.requireVm(api, vm);
+        var view = restorer(request).undoRevert(vmState.vm(), history.vmBeforeRevert(vm));
         return Responses.json(202, view);
     }
 
     private HttpResponse cloneVm(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "as", "from");
+        var query = QueryParameters.parseAndValidate(request, "as", "from");
         var vm = VmResource.parseName(name);
         var cloneName = requireUnusedName(SnapshotResource.requiredParameter(query, "as"), request);
-        var action = createVmAction(vm, cloneName, request);
+        var action = vmCreationAction(vm, cloneName, request);
         var backupName = query.text("from");
         var owner = snapshotResource.findOwner(vm, query);
         return respondWithTask(
@@ -104,10 +104,10 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
      */
     private RestoreAction guardAgainstPruning(
             VmName vm, HttpRequest request, RestoreAction action) {
-        return api.reader().version() >= BackupLocks.MIN_CLUSTER_VERSION
+        return api.reader().clusterVersion() >= BackupLocks.MIN_CLUSTER_VERSION
                 ? action
                 : (spec, restoredBytes) -> {
-                    restorer(request).requireIdle(vm);
+                    restorer(request).requireNoDiskJob(vm);
                     return action.run(spec, restoredBytes);
                 };
     }
@@ -115,7 +115,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     private Source<ProgressLine, ?> snapshotAndApply(
             BackupOwner owner, VmName cloneName, RestoreAction action) {
         var progress =
-                snapshotResource.take(
+                snapshotResource.startSnapshot(
                         owner, "clone-%s-%d".formatted(cloneName, Instant.now().getEpochSecond()));
         return TaskRegistry.chain(
                 progress,
@@ -127,11 +127,11 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     private HttpResponse restore(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "vmId", "from", "as");
+        var query = QueryParameters.parseAndValidate(request, "vmId", "from", "as");
         var vm = VmResource.parseName(name);
         var backupName = SnapshotResource.requiredParameter(query, "from");
         var restoredName = requireUnusedName(query.text("as").orElse(name), request);
-        var action = guardAgainstPruning(vm, request, createVmAction(vm, restoredName, request));
+        var action = guardAgainstPruning(vm, request, vmCreationAction(vm, restoredName, request));
         return respondWithTask(
                 request,
                 "Restore " + restoredName,
@@ -151,19 +151,19 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         return name;
     }
 
-    private RestoreAction createVmAction(VmName original, VmName name, HttpRequest request) {
+    private RestoreAction vmCreationAction(VmName original, VmName name, HttpRequest request) {
         return (spec, _) -> {
             if (!name.equals(original)) {
-                BackupDirectory.rename(spec, name.value(), false);
+                BackupDirectory.renameVmInSpec(spec, name.value(), false);
             }
             var warning = restorer(request).create(spec);
-            return completionLine(name, warning);
+            return successResult(name, warning);
         };
     }
 
     private Source<ProgressLine, ?> verifyAndApply(
-            BackupOwner owner, String name, RestoreAction action) {
-        var backup = snapshotResource.catalog().find(owner, name);
+            BackupOwner owner, String backupName, RestoreAction action) {
+        var backup = snapshotResource.catalog().find(owner, backupName);
         if (backup.problem().isPresent()) {
             throw SnapshotResource.conflict(
                     "'%s' %s: %s"
@@ -189,9 +189,9 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
 
     private Source<ProgressLine, ?> verify(ServerName server, String directory) {
         var reply =
-                Handlers.await(
+                HandlerGroup.await(
                         api.servers()
-                                .open(
+                                .openStream(
                                         server,
                                         replyTo ->
                                                 new ServerQueryHandler.VerifyBackup(
@@ -216,7 +216,7 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
         return api.tasks().trackAndRespond(request, title, Optional.of(vm), progress);
     }
 
-    private static Source<ProgressLine, ?> completionLine(VmName vm, Optional<String> warning) {
+    private static Source<ProgressLine, ?> successResult(VmName vm, Optional<String> warning) {
         return Source.single(
                 ProgressLine.succeeded(Map.of("name", vm.value())).withWarning(warning));
     }

@@ -5,12 +5,12 @@ import dev.belay.admin.EntityRequests;
 import dev.belay.cluster.BackupOwner;
 import dev.belay.cluster.BackupOwners;
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
@@ -54,9 +54,9 @@ public final class SnapshotRecorder {
     }
 
     /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
-    Source<ProgressLine, ?> take(
+    Source<ProgressLine, ?> takeSnapshot(
             BackupOwner owner, String name, Supplier<Source<ProgressLine, ?>> startSnapshot) {
-        if (reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION) {
+        if (reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION) {
             return startSnapshot.get();
         }
         var vm = owner.vm();
@@ -64,7 +64,7 @@ public final class SnapshotRecorder {
         var attempt = new SnapshotRecord(id, owner.id(), name, Instant.now(), self, "", "");
         attempts.put(id, attempt);
         try {
-            if (!record(vm, attempt)) {
+            if (!store(vm, attempt)) {
                 throw SnapshotResource.conflict(
                         "The name '%s' was just taken, or the cluster is not responding."
                                 .formatted(name),
@@ -72,7 +72,7 @@ public final class SnapshotRecorder {
             }
             return withOutcomeRecording(vm, attempt, startSnapshot.get());
         } catch (RuntimeException e) {
-            Handlers.await(
+            HandlerGroup.await(
                     recordOutcome(
                             vm,
                             attempt.failedWith(ExceptionMapper.toProblem(e, "snapshot").detail())));
@@ -81,8 +81,8 @@ public final class SnapshotRecorder {
     }
 
     private Source<ProgressLine, ?> withOutcomeRecording(
-            VmName vm, SnapshotRecord attempt, Source<ProgressLine, ?> lines) {
-        return lines.mapAsync(1, line -> onProgress(vm, attempt, line).thenApply(_ -> line))
+            VmName vm, SnapshotRecord attempt, Source<ProgressLine, ?> progressLines) {
+        return progressLines.mapAsync(1, line -> onProgress(vm, attempt, line).thenApply(_ -> line))
                 .watchTermination((_, termination) ->
                         termination
                                 .handle((_, failure) ->
@@ -114,7 +114,7 @@ public final class SnapshotRecorder {
         return current != null
                         && current.pending()
                         && attempts.replace(outcome.id(), current, outcome)
-                ? Handlers.start(() -> record(vm, outcome))
+                ? HandlerGroup.supplyAsync(() -> store(vm, outcome))
                 : CompletableFuture.allOf();
     }
 
@@ -122,18 +122,18 @@ public final class SnapshotRecorder {
      * Writes the record to the cluster log, and waits until it is visible on this node. Returns
      * false on timeout.
      */
-    boolean record(VmName vm, SnapshotRecord record) {
+    boolean store(VmName vm, SnapshotRecord record) {
         var isStored =
                 commit(
                         new BackupPlanInput.RecordSnapshot(vm, record),
                         Optional.empty(),
                         () ->
                                 record.failed()
-                                        ? records(record.vmId())
+                                        ? storedRecords(record.vmId())
                                                 .noneMatch(stored ->
                                                         stored.pending()
                                                                 && stored.id().equals(record.id()))
-                                        : records(record.vmId()).anyMatch(record::equals));
+                                        : storedRecords(record.vmId()).anyMatch(record::equals));
         if (isStored && !record.pending()) {
             attempts.remove(record.id());
         }
@@ -143,27 +143,27 @@ public final class SnapshotRecorder {
     /** Records a removal, and returns whether the cluster confirmed it. */
     boolean recordRemoval(BackupOwner owner, String name, String directory, Caller caller) {
         var input = new BackupPlanInput.RemoveBackup(owner.vm(), owner.id(), name, directory);
-        return reader.version() < SnapshotRecord.MIN_CLUSTER_VERSION
+        return reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
                 ? true
                 : commit(
                         input,
                         Optional.of(caller.auditEvent(input)),
                         () ->
-                                records(owner.id())
+                                storedRecords(owner.id())
                                         .noneMatch(stored -> stored.isReplacedBy(name, directory)));
     }
 
     private boolean commit(
-            BackupPlanInput input, Optional<RequestAudited> audit, BooleanSupplier isVisible) {
+            BackupPlanInput input, Optional<AuditRecord> audit, BooleanSupplier isVisible) {
         try {
-            Handlers.await(entities.request(Singletons.BACKUPS, input, audit));
+            HandlerGroup.await(entities.request(Singletons.BACKUP_PLANS, input, audit));
         } catch (RuntimeException _) {
             // The request may have been committed despite the error. The check below finds out.
         }
-        return Handlers.pollUntil(CATCH_UP_TIMEOUT, isVisible);
+        return HandlerGroup.pollUntil(CATCH_UP_TIMEOUT, isVisible);
     }
 
-    private Stream<SnapshotRecord> records(String vmId) {
+    private Stream<SnapshotRecord> storedRecords(String vmId) {
         return owners.findById(vmId).stream().flatMap(owner -> owner.snapshots().stream());
     }
 
@@ -171,10 +171,10 @@ public final class SnapshotRecorder {
      * Records an outcome for snapshots that are no longer running but are still pending in the
      * cluster log. This method blocks.
      */
-    void finalizeAbandoned(boolean isLeader) {
+    void finalizeAbandonedSnapshots(boolean isLeader) {
         // Copy the map first. An attempt that completes during the loop is removed from the map,
         // and would appear abandoned without the copy.
-        var earlierAttempts = Map.copyOf(attempts);
+        var attemptsBeforeLoop = Map.copyOf(attempts);
         owners.pendingSnapshots()
                 .forEach((pending, vm) -> {
                     var abandoned =
@@ -184,12 +184,12 @@ public final class SnapshotRecorder {
                     var outcome =
                             attempts.getOrDefault(
                                     pending.id(),
-                                    earlierAttempts.getOrDefault(pending.id(), abandoned));
+                                    attemptsBeforeLoop.getOrDefault(pending.id(), abandoned));
                     boolean isResponsible =
                             pending.node().equals(self)
                                     || (isLeader && !isReachable(pending.node()));
                     if (isResponsible && !outcome.pending()) {
-                        record(vm, outcome);
+                        store(vm, outcome);
                     }
                 });
     }

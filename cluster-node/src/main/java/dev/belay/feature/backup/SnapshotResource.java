@@ -8,7 +8,7 @@ import dev.belay.feature.vm.VmResource;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -58,9 +58,9 @@ record SnapshotResource(
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("listBackups", this::list);
-        routes.onNamed("removeBackup", this::remove);
-        routes.onNamed("snapshotVm", this::takeSnapshot);
+        routes.onWithPathParameter("listBackups", this::list);
+        routes.onWithPathParameter("removeBackup", this::remove);
+        routes.onWithPathParameter("snapshotVm", this::takeSnapshot);
         routes.on("listDeletedVms", this::listDeleted);
     }
 
@@ -71,7 +71,7 @@ record SnapshotResource(
     BackupOwner findOwner(VmName vm, QueryParameters query) {
         var id = query.text("vmId");
         if (id.isEmpty()) {
-            VmResource.find(api, vm);
+            VmResource.requireVm(api, vm);
             return awaitOwner(vm);
         }
         return owners.findById(id.get())
@@ -86,7 +86,7 @@ record SnapshotResource(
 
     /** Blocks until the VM appears in this node's view, which may lag behind a recent creation. */
     private BackupOwner awaitOwner(VmName vm) {
-        if (!Handlers.pollUntil(
+        if (!HandlerGroup.pollUntil(
                 CATCH_UP_TIMEOUT,
                 () ->
                         owners.findByName(vm)
@@ -97,21 +97,21 @@ record SnapshotResource(
         return owners.findByName(vm).orElseThrow();
     }
 
-    private HttpResponse list(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "vmId", "all");
+    private HttpResponse list(String vmName, HttpRequest request) {
+        var query = QueryParameters.parseAndValidate(request, "vmId", "all");
         // Scripts may wait for a snapshot to appear, so unusable snapshots are listed only on
         // request.
         boolean includeUnusable = query.flag("all", false);
-        var views = catalog.list(findOwner(VmResource.parseName(name), query));
+        var backups = catalog.list(findOwner(VmResource.parseName(vmName), query));
         return api.respondWith(
-                views.stream()
+                backups.stream()
                         .filter(backup ->
                                 includeUnusable || backup.state() == BackupCatalog.State.SAVED)
                         .toList());
     }
 
     private HttpResponse listDeleted(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         return api.respondWith(
                 owners.ownersWithBackups().stream()
@@ -122,17 +122,17 @@ record SnapshotResource(
                                         owner.vm(),
                                         owner.id(),
                                         owner.deletedAt().orElseThrow(),
-                                        owner.targets()))
+                                        owner.targetDirectories()))
                         .sorted(Comparator.comparing(DeletedVm::deletedAt).reversed())
                         .toList());
     }
 
-    private HttpResponse takeSnapshot(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "as");
+    private HttpResponse takeSnapshot(String vmName, HttpRequest request) {
+        var query = QueryParameters.parseAndValidate(request, "as");
         var snapshotName = requiredParameter(query, "as");
-        var vm = VmResource.parseName(name);
+        var vm = VmResource.parseName(vmName);
         var owner = findOwner(vm, query);
-        var progress = take(owner, snapshotName);
+        var progress = startSnapshot(owner, snapshotName);
         return api.tasks()
                 .trackAndRespond(
                         request,
@@ -141,7 +141,7 @@ record SnapshotResource(
                         progress);
     }
 
-    Source<ProgressLine, ?> take(BackupOwner owner, String snapshotName) {
+    Source<ProgressLine, ?> startSnapshot(BackupOwner owner, String snapshotName) {
         var vm = owner.vm();
         if (!NAME_PATTERN.matcher(snapshotName).matches()) {
             throw ProblemException.invalidParameter(
@@ -150,33 +150,33 @@ record SnapshotResource(
                     "Use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit.");
         }
         api.reader()
-                .versionRefusal(BackupCatalog.MIN_CLUSTER_VERSION)
+                .errorIfVersionBelow(BackupCatalog.MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
                 });
         var targetDirectory =
-                api.state(Singletons.BACKUPS)
+                api.state(Singletons.BACKUP_PLANS)
                         .find(vm)
                         .map(plan -> plan.schedule().directory())
                         .orElse(BackupParameters.DEFAULT_SNAPSHOT_DIRECTORY);
-        var views = catalog.list(owner);
-        var nonFailed =
-                views.stream()
+        var backups = catalog.list(owner);
+        var nonFailedBackups =
+                backups.stream()
                         .filter(backup -> backup.state() != BackupCatalog.State.FAILED)
                         .toList();
         var removeCommand = "belay vm snapshots %s --remove <name>".formatted(vm);
-        if (nonFailed.stream().anyMatch(backup -> backup.name().equals(snapshotName))) {
+        if (nonFailedBackups.stream().anyMatch(backup -> backup.name().equals(snapshotName))) {
             throw conflict(
                     "VM '%s' already has a snapshot '%s'.".formatted(vm, snapshotName),
                     "Choose another name, or remove it: " + removeCommand);
         }
-        if (nonFailed.stream().filter(BackupCatalog.BackupView::snapshot).count()
+        if (nonFailedBackups.stream().filter(BackupCatalog.BackupView::snapshot).count()
                 >= MAX_SNAPSHOTS) {
             throw conflict(
                     "A VM can have at most %d snapshots.".formatted(MAX_SNAPSHOTS),
                     "Remove one: " + removeCommand);
         }
-        return recorder.take(
+        return recorder.takeSnapshot(
                 owner,
                 snapshotName,
                 () ->
@@ -184,9 +184,9 @@ record SnapshotResource(
                                 vm, targetDirectory, 0, BackupOptions.ofSnapshot(snapshotName)));
     }
 
-    private HttpResponse remove(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "vmId");
-        var owner = findOwner(VmResource.parseName(name), query);
+    private HttpResponse remove(String vmName, HttpRequest request) {
+        var query = QueryParameters.parseAndValidate(request, "vmId");
+        var owner = findOwner(VmResource.parseName(vmName), query);
         var backup = catalog.find(owner, RouteTable.lastSegment(request));
         return remove(owner, backup, Caller.of(request));
     }
@@ -195,7 +195,7 @@ record SnapshotResource(
         if (!backup.snapshot()) {
             BackupResource.requireAccessToAllVms(caller);
         }
-        if (!api.reader().isCurrent()
+        if (!api.reader().isCaughtUp()
                 || BackupParametersFactory.directoriesInUse(api.reader())
                         .contains(backup.directory())) {
             throw conflict(
@@ -228,7 +228,7 @@ record SnapshotResource(
 
     private void deleteFiles(BackupCatalog.BackupView backup) {
         var reply =
-                Handlers.await(
+                HandlerGroup.await(
                         api.servers()
                                 .<ServerQueryHandler.RemovalResult>ask(
                                         backup.servers().getFirst(),

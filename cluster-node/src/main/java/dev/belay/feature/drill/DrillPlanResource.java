@@ -2,7 +2,7 @@ package dev.belay.feature.drill;
 
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Schedule;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -46,9 +46,9 @@ public record DrillPlanResource(ApiContext api) implements Resource {
          */
         static DrillPlanView of(DrillPlan plan, Caller caller) {
             return new DrillPlanView(
-                    plan.schedule().map(time -> "%02d:%02d".formatted(time.hour(), time.minute())),
-                    plan.schedule().map(TimeOfDay::zone),
-                    plan.schedule().map(TimeOfDay::allowPowerOff),
+                    plan.schedule().map(schedule -> "%02d:%02d".formatted(schedule.hour(), schedule.minute())),
+                    plan.schedule().map(Schedule::zone),
+                    plan.schedule().map(Schedule::allowPowerOff),
                     plan.lastDrills().stream()
                             .sorted(Comparator.comparing(drill -> drill.server().value()))
                             .map(drill ->
@@ -78,13 +78,13 @@ public record DrillPlanResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
-        return api.respondWith(DrillPlanView.of(api.state(Singletons.DRILLS), Caller.of(request)));
+        QueryParameters.parseAndValidate(request);
+        return api.respondWith(DrillPlanView.of(api.state(Singletons.DRILL_PLAN), Caller.of(request)));
     }
 
     private HttpResponse setSchedule(HttpRequest request) {
-        QueryParameters.of(request);
-        var time =
+        QueryParameters.parseAndValidate(request);
+        var schedule =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "at and zone",
@@ -101,7 +101,7 @@ public record DrillPlanResource(ApiContext api) implements Resource {
                                                             text.matches(
                                                                     Amounts.TIME_OF_DAY_REGEX)),
                                             expectedFormat);
-                            return new TimeOfDay(
+                            return new Schedule(
                                     timeText.isEmpty()
                                             ? 0
                                             : Integer.parseInt(timeText.split(":", -1)[0]),
@@ -111,16 +111,16 @@ public record DrillPlanResource(ApiContext api) implements Resource {
                                     fields.text("zone", Amounts.MAX_TIME_ZONE_LENGTH).orElse("UTC"),
                                     fields.flag("switchOff", false));
                         });
-        return submit(request, "schedule monthly drills", Optional.of(time));
+        return submit(request, "schedule monthly drills", Optional.of(schedule));
     }
 
     private HttpResponse removeSchedule(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return submit(request, "cancel monthly drills", Optional.empty());
     }
 
     private HttpResponse submit(
-            HttpRequest request, String description, Optional<TimeOfDay> schedule) {
+            HttpRequest request, String description, Optional<Schedule> schedule) {
         var caller = Caller.of(request);
         var command = new DrillPlanInput.PlanDrills(schedule);
         var plan =
@@ -129,10 +129,10 @@ public record DrillPlanResource(ApiContext api) implements Resource {
                                 ReplyAwaiter.RequestInfo.idempotent(description, PATH),
                                 api.entities()
                                         .request(
-                                                Singletons.DRILLS,
+                                                Singletons.DRILL_PLAN,
                                                 command,
                                                 Optional.of(caller.auditEvent(command))),
-                                ReplyAwaiter.mapByReason(
+                                ReplyAwaiter.asProblemByReason(
                                         Code.CONFLICT,
                                         "Nothing was changed. The time zone must be UTC or a name like Europe/Berlin."));
         return Responses.json(200, DrillPlanView.of(plan, caller));

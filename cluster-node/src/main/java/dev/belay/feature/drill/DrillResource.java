@@ -20,14 +20,14 @@ record DrillResource(ApiContext api, DrillService drills) implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("beginDrill", this::beginDrill);
-        routes.onNamed("showDrill", this::showLastDrill);
+        routes.onWithPathParameter("beginDrill", this::beginDrill);
+        routes.onWithPathParameter("showDrill", this::showLastDrill);
     }
 
-    private HttpResponse beginDrill(String name, HttpRequest request) {
+    private HttpResponse beginDrill(String serverName, HttpRequest request) {
         boolean allowPowerOff =
-                QueryParameters.of(request, POWER_OFF_PARAMETER).flag(POWER_OFF_PARAMETER, false);
-        var server = new NodeLookup(api.reader()).server(name).name();
+                QueryParameters.parseAndValidate(request, POWER_OFF_PARAMETER).flag(POWER_OFF_PARAMETER, false);
+        var server = new NodeLookup(api.reader()).server(serverName).name();
         var requestInfo =
                 new ReplyAwaiter.RequestInfo(
                         "Drill for server " + server,
@@ -45,9 +45,9 @@ record DrillResource(ApiContext api, DrillService drills) implements Resource {
         return Responses.json(202, DrillView.of(drill));
     }
 
-    private HttpResponse showLastDrill(String name, HttpRequest request) {
-        QueryParameters.of(request);
-        var server = new NodeLookup(api.reader()).server(name).name();
+    private HttpResponse showLastDrill(String serverName, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var server = new NodeLookup(api.reader()).server(serverName).name();
         var caller = Caller.of(request);
         return Responses.json(
                 200,

@@ -6,11 +6,11 @@ import dev.belay.decision.drill.Drill;
 import dev.belay.decision.drill.DrillPreconditions;
 import dev.belay.entity.Reply;
 import dev.belay.feature.status.ClusterObserver;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.model.ServerName;
 import dev.belay.os.TimeMark;
 import dev.belay.server.DrillActor;
-import dev.belay.server.DrillActor.Consent;
+import dev.belay.server.DrillActor.DrillReply;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -43,8 +43,8 @@ public final class DrillRunner implements DrillService {
 
     /** Sends messages to a server's {@link DrillActor}. */
     public interface DrillActorGateway {
-        CompletionStage<Consent> ask(
-                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> messageFactory);
+        CompletionStage<DrillReply> ask(
+                ServerName server, Function<ActorRef<DrillReply>, DrillActor.Message> messageFactory);
 
         void tell(ServerName server, DrillActor.Message command);
     }
@@ -91,13 +91,13 @@ public final class DrillRunner implements DrillService {
 
     @Override
     public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff) {
-        return Handlers.start(() -> {
+        return HandlerGroup.supplyAsync(() -> {
             // Check the preconditions twice, because the cluster may change while the servers are
             // being asked
             // for consent.
             var refusal =
                     refusalReason(server, allowPowerOff)
-                            .or(() -> askServersForConsent(server))
+                            .or(() -> reserveAndCheckOthersIdle(server))
                             .or(() -> refusalReason(server, allowPowerOff));
             return refusal.isPresent()
                     ? Reply.conflict(refusal.get())
@@ -113,7 +113,7 @@ public final class DrillRunner implements DrillService {
         return DrillPreconditions.refusalReason(
                 server,
                 nodeDirectory.self(),
-                reader.versionRefusal(MIN_CLUSTER_VERSION),
+                reader.errorIfVersionBelow(MIN_CLUSTER_VERSION),
                 !allowPowerOff && hasFenceAgent.test(server),
                 ClusterObserver.observe(reader),
                 clock.instant());
@@ -126,22 +126,22 @@ public final class DrillRunner implements DrillService {
      *
      * @return the reason for the first refusal, or empty if all servers consent
      */
-    private Optional<String> askServersForConsent(ServerName server) {
-        var firstRefusal = askForConsent(server, DrillActor.Prepare::new);
+    private Optional<String> reserveAndCheckOthersIdle(ServerName server) {
+        var firstRefusal = askAndGetRefusal(server, DrillActor.Prepare::new);
         for (var node : reader.nodes()) {
             if (node.role().equals("server") && node.reachable() && !node.name().equals(server)) {
                 firstRefusal =
                         firstRefusal.or(
-                                () -> askForConsent(node.name(), DrillActor.CheckIdle::new));
+                                () -> askAndGetRefusal(node.name(), DrillActor.CheckIdle::new));
             }
         }
         return firstRefusal;
     }
 
-    private Optional<String> askForConsent(
-            ServerName server, Function<ActorRef<Consent>, DrillActor.Message> messageFactory) {
+    private Optional<String> askAndGetRefusal(
+            ServerName server, Function<ActorRef<DrillReply>, DrillActor.Message> messageFactory) {
         try {
-            return Handlers.await(drillActors.ask(server, messageFactory)).refusal();
+            return HandlerGroup.await(drillActors.ask(server, messageFactory)).refusal();
         } catch (RuntimeException _) {
             return Optional.of(server + " is not responding");
         }

@@ -71,7 +71,7 @@ final class DrillScheduler {
                 lastRecordedStart.put(drill.server(), drill.startedAt());
             }
         }
-        var plan = reader.state(Singletons.DRILLS);
+        var plan = reader.state(Singletons.DRILL_PLAN);
         if (!plan.isWindowOpen(clock.instant())) {
             return;
         }
@@ -87,7 +87,7 @@ final class DrillScheduler {
     private void beginDrill(ServerName server, DrillPlan plan, ObservedCluster cluster)
             throws InterruptedException {
         boolean allowPowerOff =
-                plan.schedule().filter(DrillPlan.TimeOfDay::allowPowerOff).isPresent();
+                plan.schedule().filter(DrillPlan.Schedule::allowPowerOff).isPresent();
         if (runner.refusalReason(server, allowPowerOff).isPresent()
                 && plan.canPostpone(clock.instant())) {
             return;
@@ -122,7 +122,7 @@ final class DrillScheduler {
     }
 
     private boolean tryCommit(DrillPlanInput input) throws InterruptedException {
-        return awaitReply(entities.request(Singletons.DRILLS, input, Optional.empty()))
+        return awaitReply(entities.request(Singletons.DRILL_PLAN, input, Optional.empty()))
                 .filter(Reply.Done.class::isInstance)
                 .isPresent();
     }

@@ -35,7 +35,7 @@ public record DrillView(
                 drill.server(),
                 Optional.of(drill.stage()),
                 Optional.of(drill.startedAt()),
-                Optional.of(drill.isAsForecast()).filter(_ -> drill.stage().isOver()),
+                Optional.of(drill.matchesForecast()).filter(_ -> drill.stage().isOver()),
                 drill.summary(),
                 Optional.of(
                                 Math.max(

@@ -18,7 +18,7 @@ public final class EncryptionFeature {
         // is unencrypted.
         node.statusSources()
                 .addConcernSource(() ->
-                        node.reader().isCurrent()
+                        node.reader().isCaughtUp()
                                 ? EncryptionNotice.of(node.reader().state(Singletons.ENCRYPTION))
                                 : List.of());
         return new Feature(

@@ -13,7 +13,7 @@ final class EncryptionNotice {
     private EncryptionNotice() {}
 
     static List<Concern> of(EncryptionState state) {
-        if (state.plaintextClosed()) {
+        if (state.mayClosePlaintextPorts()) {
             return List.of();
         }
         return List.of(

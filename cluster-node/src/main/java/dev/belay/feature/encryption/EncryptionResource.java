@@ -56,7 +56,7 @@ record EncryptionResource(ApiContext api) implements Resource {
                     node.reachable(),
                     publishedKey.map(NodeKey::key),
                     publishedKey.filter(NodeKey::sendsEncrypted).isPresent(),
-                    publishedKey.filter(NodeKey::plaintextClosed).isPresent());
+                    publishedKey.filter(NodeKey::portsClosed).isPresent());
         }
     }
 
@@ -65,16 +65,16 @@ record EncryptionResource(ApiContext api) implements Resource {
         routes.on("showEncryption", this::show);
         routes.on("encrypt", this::enable);
         routes.on("endEncryption", this::disable);
-        routes.onNamed("renewKey", this::renewKey);
+        routes.onWithPathParameter("renewKey", this::rotateKey);
     }
 
     private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return api.respondWith(view(api.state(Singletons.ENCRYPTION)));
     }
 
     private HttpResponse enable(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return submit(request, "enable encryption", new EncryptionInput.SetEnabled(true));
     }
 
@@ -82,7 +82,7 @@ record EncryptionResource(ApiContext api) implements Resource {
         return submit(
                 request,
                 "disable encryption",
-                QueryParameters.of(request, LOST_KEY_PARAMETER)
+                QueryParameters.parseAndValidate(request, LOST_KEY_PARAMETER)
                         .text(LOST_KEY_PARAMETER)
                         .map(this::forgetKeyCommand)
                         .orElseGet(() -> new EncryptionInput.SetEnabled(false)));
@@ -92,8 +92,8 @@ record EncryptionResource(ApiContext api) implements Resource {
      * Rotates a node's key. All nodes must be reachable, because a node that misses the new key
      * could no longer communicate with the key's owner.
      */
-    private HttpResponse renewKey(String name, HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse rotateKey(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var node = requireNode(name);
         var unreachable =
                 api.reader().nodes().stream()
@@ -153,7 +153,7 @@ record EncryptionResource(ApiContext api) implements Resource {
     private EncryptionView view(EncryptionState state) {
         return new EncryptionView(
                 state.enabled(),
-                state.plaintextClosed(),
+                state.mayClosePlaintextPorts(),
                 api.reader().nodes().stream()
                         .map(node -> NodeEncryptionView.of(node, state.keyOf(node.name())))
                         .toList());

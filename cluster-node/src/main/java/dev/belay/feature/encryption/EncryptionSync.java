@@ -64,14 +64,14 @@ final class EncryptionSync {
         var state = model.state(Singletons.ENCRYPTION);
         var self = nodeDirectory.self();
         var nodes = memberNames(self);
-        if (journal.version() < MIN_CLUSTER_VERSION) {
+        if (journal.clusterVersion() < MIN_CLUSTER_VERSION) {
             return;
         }
         if (state.version() == 0) {
             // Encryption has never been requested, so do not set up a tunnel yet.
             if (tunnel.isFoundingEncryptedCluster()
                     || (isEnabledInSettings
-                            && journal.version() >= CONTAINER_MIN_CLUSTER_VERSION)) {
+                            && journal.clusterVersion() >= CONTAINER_MIN_CLUSTER_VERSION)) {
                 submit(new EncryptionInput.EnableByDefault());
             }
             return;
@@ -81,14 +81,14 @@ final class EncryptionSync {
                         .filter(node -> !node.equals(self))
                         .collect(Collectors.toCollection(HashSet::new));
         boolean allPeersReachable = peers.stream().allMatch(model::isReachable);
-        peers.addAll(removedPeers.poll(tunnel.removedPeers(state, nodes), this::voters));
-        tunnel.advance(self, state, peers, allPeersReachable);
+        peers.addAll(removedPeers.pollPeersToKeep(tunnel.removedPeers(state, nodes), this::queryVoters));
+        tunnel.advanceConfiguration(self, state, peers, allPeersReachable);
         var localKey = tunnel.nodeKey(self, peers.size(), state.enabled());
         if (localKey.isPresent() && !state.keyOf(self).equals(localKey)) {
             submit(new EncryptionInput.PublishKey(localKey.get()));
         } else if (journal.isLeader()
                 && state.enabled()
-                && !state.plaintextClosed()
+                && !state.mayClosePlaintextPorts()
                 && state.areAllSendingEncrypted(nodes)) {
             submit(new EncryptionInput.ClosePlaintextPorts(nodes));
         }
@@ -106,7 +106,7 @@ final class EncryptionSync {
                 : nodeDirectory.nodes().stream().map(Node::name).toList();
     }
 
-    private Optional<Set<String>> voters() {
+    private Optional<Set<String>> queryVoters() {
         try {
             return Optional.of(
                     journal.votingNodes()

@@ -28,7 +28,7 @@ final class RemovedPeers {
      *     only if {@code removed} is not empty
      * @return the removed nodes to keep as peers
      */
-    Set<ServerName> poll(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
+    Set<ServerName> pollPeersToKeep(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
         boolean noLongerVoting =
                 !removed.isEmpty()
                         && voters.get()

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  */
 record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> apiEndpoints) {
     /** The IPv6 prefixes that embed an IPv4 address: IPv4-mapped, IPv4-compatible and NAT64. */
-    private static final Set<String> IPV4_PREFIXES =
+    private static final Set<String> IPV4_EMBEDDING_PREFIXES =
             Set.of(
                     "00000000000000000000ffff",
                     "000000000000000000000000",
@@ -58,7 +58,7 @@ record DownloadPolicy(List<InetAddress> nodeAddresses, List<InetSocketAddress> a
         var bytes = address.getAddress();
         if (bytes.length == 4
                 || address.isLoopbackAddress()
-                || !IPV4_PREFIXES.contains(HexFormat.of().formatHex(bytes, 0, 12))) {
+                || !IPV4_EMBEDDING_PREFIXES.contains(HexFormat.of().formatHex(bytes, 0, 12))) {
             return address;
         }
         return InetAddress.ofLiteral(

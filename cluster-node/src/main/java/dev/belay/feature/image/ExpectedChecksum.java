@@ -19,11 +19,11 @@ record ExpectedChecksum(Optional<String> sha256) {
         return new ExpectedChecksum(text.map(hex -> hex.toLowerCase(Locale.ROOT)));
     }
 
-    void verify(String actual) throws IOException {
-        if (sha256.isPresent() && !sha256.get().equals(actual)) {
+    void verify(String actualSha256) throws IOException {
+        if (sha256.isPresent() && !sha256.get().equals(actualSha256)) {
             throw new IOException(
                     "the file's SHA-256 is %s, but %s was expected. Check that the checksum belongs to this file, or get a new copy"
-                            .formatted(actual, sha256.get()));
+                            .formatted(actualSha256, sha256.get()));
         }
     }
 }

@@ -48,7 +48,7 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
      */
     PinnedHttpClient.Response open(URI url, boolean allowLocal)
             throws IOException, InterruptedException {
-        var policy = policy();
+        var policy = createPolicy();
         var initialTarget = resolveTarget(url);
         var currentUrl = url;
         for (int redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
@@ -103,7 +103,7 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         return url.getPort() > 0 ? url.getPort() : url.getScheme().equals("https") ? 443 : 80;
     }
 
-    DownloadPolicy policy() throws IOException {
+    DownloadPolicy createPolicy() throws IOException {
         var addresses = new ArrayList<InetAddress>();
         NetworkInterface.networkInterfaces()
                 .flatMap(NetworkInterface::inetAddresses)
@@ -111,7 +111,7 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         var apiEndpoints = new ArrayList<InetSocketAddress>();
         for (var node : nodes) {
             addresses.addAll(addressesOf(node.address()));
-            parseHttpUrl(node.api())
+            parseHttpUrl(node.apiUrl())
                     .ifPresent(api ->
                             addressesOf(api.getHost())
                                     .forEach(address ->

@@ -16,29 +16,29 @@ public final class ImageFeature {
     private ImageFeature() {}
 
     public static Feature of(NodeContext node) {
-        var transfers =
-                node.hypervisor()
+        var imageTransfer =
+                node.inspector()
                         .map(_ ->
                                 new ImageTransfer(
                                         node.settings().disksDir().resolve("uploads"),
                                         directory -> directory.toFile().getUsableSpace()));
         return new Feature(
-                api -> resources(api, new ImageImport(node), transfers),
-                node.hypervisor().stream()
-                        .map(server -> new ImageSync(node, server.images()))
+                api -> resources(api, new ImageImport(node), imageTransfer),
+                node.inspector().stream()
+                        .map(inspector -> new ImageSync(node, inspector.images()))
                         .map(sync ->
                                 new PeriodicTask(
                                         "images",
                                         "sync images",
                                         () -> {
-                                            transfers.ifPresent(ImageTransfer::deleteLeftovers);
+                                            imageTransfer.ifPresent(ImageTransfer::deleteLeftovers);
                                             sync.reconcile();
                                         }))
                         .toList());
     }
 
     public static List<Resource> resources(
-            ApiContext api, ImageResource.Importer importer, Optional<ImageTransfer> transfers) {
-        return List.of(new ImageResource(api, importer, transfers));
+            ApiContext api, ImageResource.Importer importer, Optional<ImageTransfer> imageTransfer) {
+        return List.of(new ImageResource(api, importer, imageTransfer));
     }
 }

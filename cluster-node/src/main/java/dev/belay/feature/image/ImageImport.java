@@ -1,12 +1,12 @@
 package dev.belay.feature.image;
 
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.image.ImageInput;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.job.ImageJobs;
 import dev.belay.job.ProgressLine;
 import dev.belay.model.ClusterImage;
@@ -23,20 +23,20 @@ import org.apache.pekko.stream.javadsl.Source;
 record ImageImport(NodeContext node) implements ImageResource.Importer {
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> add(
-            String name, String file, RequestAudited audit) {
-        var refusal = node.reader().versionRefusal(ImageFeature.MIN_CLUSTER_VERSION);
-        var images = node.hypervisor().map(ServerInspector::images).orElse(null);
-        if (refusal.isPresent() || !(images instanceof ImageJobs jobs)) {
+            String name, String file, AuditRecord audit) {
+        var versionError = node.reader().errorIfVersionBelow(ImageFeature.MIN_CLUSTER_VERSION);
+        var imageService = node.inspector().map(ServerInspector::images).orElse(null);
+        if (versionError.isPresent() || !(imageService instanceof ImageJobs jobs)) {
             return CompletableFuture.completedFuture(
                     Reply.conflict(
-                            refusal.orElse(
+                            versionError.orElse(
                                     "%s is a witness and does not store images. Send the request to a server that has the file"
                                             .formatted(node.settings().self().name()))));
         }
-        var job = jobs.add(name, file, image -> recordImage(image, audit));
-        return Handlers.start(() -> {
+        var job = jobs.startImport(name, file, image -> recordImage(image, audit));
+        return HandlerGroup.supplyAsync(() -> {
             try {
-                return new Reply.Done<>(Handlers.await(job).updates());
+                return new Reply.Done<>(HandlerGroup.await(job).updates());
             } catch (HypervisorException e) {
                 return Reply.conflict(String.valueOf(e.getMessage()));
             }
@@ -47,9 +47,9 @@ record ImageImport(NodeContext node) implements ImageResource.Importer {
      * Records the image in the cluster log, and returns the reason if the cluster refuses it. This
      * method blocks.
      */
-    private Optional<String> recordImage(ClusterImage image, RequestAudited audit) {
+    private Optional<String> recordImage(ClusterImage image, AuditRecord audit) {
         var auditWithCurrentTime =
-                new RequestAudited(
+                new AuditRecord(
                         Instant.now(),
                         audit.principal(),
                         audit.clientAddress(),

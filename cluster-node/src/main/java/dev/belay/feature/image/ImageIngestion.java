@@ -1,9 +1,9 @@
 package dev.belay.feature.image;
 
 import dev.belay.backup.Checksum;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.ReplyAwaiter;
@@ -26,11 +26,11 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
  * Downloads, receives or verifies an image file, and then passes it to the importer, which adds the
  * image to the cluster.
  *
- * @param transfers empty on a witness (a node that only votes and stores no images)
+ * @param imageTransfer empty on a witness (a node that only votes and stores no images)
  */
 record ImageIngestion(
         ImageResource.Importer importer,
-        Optional<ImageTransfer> transfers,
+        Optional<ImageTransfer> imageTransfer,
         ExpectedChecksum expectedChecksum) {
     /**
      * Downloads and adds an image. The download starts only when the returned progress stream is
@@ -38,17 +38,17 @@ record ImageIngestion(
      */
     Source<ProgressLine, ?> downloadAndAdd(
             String name,
-            ImageDownload download,
+            ImageDownload downloader,
             URI url,
-            boolean allowLocal,
-            RequestAudited audit) {
+            boolean allowLocalAddresses,
+            AuditRecord auditEvent) {
         var transfer = requireTransfer();
-        var file = transfer.reserve(name);
+        var file = transfer.reserveTemporaryFile(name);
         var downloadProgress =
                 runStep(
                         "download the image from " + url.getHost(),
                         progress -> {
-                            try (var response = download.open(url, allowLocal)) {
+                            try (var response = downloader.open(url, allowLocalAddresses)) {
                                 transfer.receive(
                                         response.body(),
                                         response.length(),
@@ -60,12 +60,12 @@ record ImageIngestion(
                             }
                         });
         return releaseOnTermination(
-                TaskRegistry.chain(downloadProgress, _ -> add(name, file, audit)), file);
+                TaskRegistry.chain(downloadProgress, _ -> startImport(name, file, auditEvent)), file);
     }
 
     /** Verifies and adds a file that is already on this server, and returns a progress stream. */
-    Source<ProgressLine, ?> verifyAndAdd(String name, String path, RequestAudited audit) {
-        var reservedPath = requireTransfer().reserve(name);
+    Source<ProgressLine, ?> verifyAndAdd(String name, String path, AuditRecord auditEvent) {
+        var reservedPath = requireTransfer().reserveTemporaryFile(name);
         var verifyProgress =
                 runStep(
                         "verify " + QueryParameters.toDisplayText(path),
@@ -87,7 +87,7 @@ record ImageIngestion(
         return releaseOnTermination(
                 TaskRegistry.chain(
                         verifyProgress,
-                        _ -> progressOrThrow(Handlers.await(importer.add(name, path, audit)))),
+                        _ -> progressOrThrow(HandlerGroup.await(importer.add(name, path, auditEvent)))),
                 reservedPath);
     }
 
@@ -119,9 +119,9 @@ record ImageIngestion(
      * Blocks until the request body is stored in a temporary file. Then starts adding the image,
      * and returns a progress stream.
      */
-    Source<ProgressLine, ?> receiveAndAdd(String name, HttpRequest request, RequestAudited audit) {
+    Source<ProgressLine, ?> receiveAndAdd(String name, HttpRequest request, AuditRecord auditEvent) {
         var transfer = requireTransfer();
-        var file = transfer.reserve(name);
+        var file = transfer.reserveTemporaryFile(name);
         var entity = request.entity().withoutSizeLimit();
         var body =
                 entity.getDataBytes()
@@ -145,18 +145,18 @@ record ImageIngestion(
                     }
                 };
         try {
-            Handlers.await(Handlers.offload("upload " + name, receive));
-            return releaseOnTermination(add(name, file, audit), file);
+            HandlerGroup.await(HandlerGroup.runOnPlatformThread("upload " + name, receive));
+            return releaseOnTermination(startImport(name, file, auditEvent), file);
         } catch (RuntimeException | Error e) {
-            Handlers.await(Handlers.offload("discard " + name, () -> transfer.release(file)));
+            HandlerGroup.await(HandlerGroup.runOnPlatformThread("discard " + name, () -> transfer.deleteAndReleaseSlot(file)));
             throw e;
         }
     }
 
-    private Source<ProgressLine, ?> add(String name, Path file, RequestAudited audit) {
+    private Source<ProgressLine, ?> startImport(String name, Path file, AuditRecord auditEvent) {
         return progressOrThrow(
                 hideTemporaryPath(
-                        Handlers.await(importer.add(name, file.toString(), audit)), file));
+                        HandlerGroup.await(importer.add(name, file.toString(), auditEvent)), file));
     }
 
     static Source<ProgressLine, ?> progressOrThrow(Reply<Source<ProgressLine, ?>> startReply) {
@@ -165,14 +165,14 @@ record ImageIngestion(
                 ReplyAwaiter.asConflict(" Nothing was changed.", "Fix the problem and try again."));
     }
 
-    private Source<ProgressLine, ?> releaseOnTermination(Source<ProgressLine, ?> lines, Path file) {
-        return lines.watchTermination((_, termination) ->
+    private Source<ProgressLine, ?> releaseOnTermination(Source<ProgressLine, ?> progress, Path file) {
+        return progress.watchTermination((_, termination) ->
                 termination.whenCompleteAsync(
-                        (_, _) -> requireTransfer().release(file), Thread::startVirtualThread));
+                        (_, _) -> requireTransfer().deleteAndReleaseSlot(file), Thread::startVirtualThread));
     }
 
     private ImageTransfer requireTransfer() {
-        return transfers.orElseThrow(() ->
+        return imageTransfer.orElseThrow(() ->
                 ProblemException.conflict(
                         "This node is a witness and does not store images. Nothing was changed.",
                         "Use the web console or API of a server."));

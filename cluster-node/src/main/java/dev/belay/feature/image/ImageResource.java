@@ -4,15 +4,15 @@ import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toMap;
 
 import dev.belay.cluster.Singletons;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.image.ImageInput;
-import dev.belay.decision.image.ImageUsers;
+import dev.belay.decision.image.ImageDependents;
 import dev.belay.decision.image.Images;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.HttpApi;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
@@ -54,7 +54,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     public interface Importer {
         /** Starts an import. The stream reports progress, and closing it cancels the import. */
         CompletionStage<Reply<Source<ProgressLine, ?>>> add(
-                String name, String file, RequestAudited audit);
+                String name, String file, AuditRecord audit);
     }
 
     /**
@@ -80,24 +80,24 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     @Override
     public void register(RouteTable routes) {
         routes.on("listImages", this::list);
-        routes.onNamed("addImage", this::add);
-        routes.onNamed(HttpApi.UPLOAD_OPERATION_ID, this::upload);
-        routes.onNamed("removeImage", this::remove);
+        routes.onWithPathParameter("addImage", this::add);
+        routes.onWithPathParameter(HttpApi.UPLOAD_OPERATION_ID, this::upload);
+        routes.onWithPathParameter("removeImage", this::remove);
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         var problemsByServer = queryImageProblems();
         return Responses.json(
                 200,
                 api.state(Singletons.IMAGES).all().stream()
-                        .map(image -> view(image, problemsByServer, caller::canAccess))
+                        .map(image -> toView(image, problemsByServer, caller::canAccess))
                         .toList(),
-                Responses.currentHeader(api.reader().isCurrent()));
+                Responses.freshnessHeader(api.reader().isCaughtUp()));
     }
 
-    private ImageView view(
+    private ImageView toView(
             ClusterImage image,
             Map<ServerName, Map<String, String>> problemsByServer,
             Predicate<VmName> canAccess) {
@@ -112,18 +112,18 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 image.bytes(),
                 image.checksum(),
                 servers.stream()
-                        .filter(server -> missingReason(problemsByServer, server, image).isEmpty())
+                        .filter(server -> copyProblem(problemsByServer, server, image).isEmpty())
                         .toList(),
                 servers.stream()
-                        .filter(server -> !missingReason(problemsByServer, server, image).isEmpty())
+                        .filter(server -> !copyProblem(problemsByServer, server, image).isEmpty())
                         .map(server ->
                                 new MissingCopy(
-                                        server, missingReason(problemsByServer, server, image)))
+                                        server, copyProblem(problemsByServer, server, image)))
                         .toList(),
-                ImageUsers.of(image, api.reader().vms()).stream().filter(canAccess).toList());
+                ImageDependents.of(image, api.reader().vms()).stream().filter(canAccess).toList());
     }
 
-    private static String missingReason(
+    private static String copyProblem(
             Map<ServerName, Map<String, String>> problemsByServer,
             ServerName server,
             ClusterImage image) {
@@ -133,7 +133,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     private HttpResponse add(String name, HttpRequest request) {
-        var query = QueryParameters.of(request, "from", "url", "sha256", "allowLocal");
+        var query = QueryParameters.parseAndValidate(request, "from", "url", "sha256", "allowLocal");
         if (query.text("url").isPresent()) {
             return download(name, query, request);
         }
@@ -151,7 +151,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         "Parameter 'from' must be the absolute path of a file on the server that receives the request. Nothing was changed.",
                                         "For example: ?from=/srv/debian.qcow2"));
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
-        validateName(name);
+        requireValidUnusedName(name);
         Source<ProgressLine, ?> progress =
                 expectedChecksum.sha256().isPresent()
                         ? new ImageIngestion(importer, transfers, expectedChecksum)
@@ -172,8 +172,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                 ProblemException.invalidParameter(
                                         "Parameter 'url' must be an HTTP or HTTPS address without credentials, and cannot be combined with 'from'. Nothing was changed.",
                                         "Download other addresses yourself, and upload the file."));
-        boolean allowLocal = query.flag("allowLocal", false);
-        if (allowLocal && !Caller.of(request).permissions().role().includes(Role.ADMIN)) {
+        boolean allowLocalAddress = query.flag("allowLocal", false);
+        if (allowLocalAddress && !Caller.of(request).permissions().role().includes(Role.ADMIN)) {
             throw new ProblemException(
                     Caller.forbidden("Downloading from a local address requires the role admin"));
         }
@@ -185,20 +185,20 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                         InetAddress::getAllByName,
                         api.reader().nodes());
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
-        validateName(name);
+        requireValidUnusedName(name);
         return api.tasks()
                 .trackAndRespond(
                         request,
                         "Download image " + name,
                         Optional.empty(),
                         new ImageIngestion(importer, transfers, expectedChecksum)
-                                .downloadAndAdd(name, download, url, allowLocal, audit));
+                                .downloadAndAdd(name, download, url, allowLocalAddress, audit));
     }
 
     private HttpResponse upload(String name, HttpRequest request) {
-        var expectedChecksum = ExpectedChecksum.of(QueryParameters.of(request, "sha256"));
+        var expectedChecksum = ExpectedChecksum.of(QueryParameters.parseAndValidate(request, "sha256"));
         var audit = Caller.of(request).auditEventForType(ImageInput.AddImage.class);
-        validateName(name);
+        requireValidUnusedName(name);
         var progress =
                 new ImageIngestion(importer, transfers, expectedChecksum)
                         .receiveAndAdd(name, request, audit);
@@ -206,7 +206,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 .trackAndRespond(request, "Add image " + name, Optional.empty(), progress);
     }
 
-    private void validateName(String name) {
+    private void requireValidUnusedName(String name) {
         if (!ClusterImage.NAME_PATTERN.matcher(name).matches()) {
             throw ProblemException.invalidParameter(
                     "Invalid image name '%s': use 1 to 60 letters, digits, '.', '_' or '-', starting with a letter or digit. Nothing was changed."
@@ -228,7 +228,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         var problemsByServer = queryImageProblems();
         if (problemsByServer.keySet().stream()
                 .anyMatch(server ->
-                        missingReason(problemsByServer, server, existing.get()).isEmpty())) {
+                        copyProblem(problemsByServer, server, existing.get()).isEmpty())) {
             throw ProblemException.conflict(
                     "Image '%s' already exists. Nothing was changed.".formatted(name),
                     "Choose another name, or remove the existing image first: belay image remove "
@@ -241,17 +241,17 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
      * Servers therefore keep the file for a grace period, and for as long as any VM refers to it.
      */
     private HttpResponse remove(String name, HttpRequest request) {
-        QueryParameters.of(request);
-        if (!api.reader().isCurrent()) {
+        QueryParameters.parseAndValidate(request);
+        if (!api.reader().isCaughtUp()) {
             throw new ProblemException(
                     Code.NOT_READY,
                     "Cannot check whether the image is in use, because this node's VM list may be out of date. Nothing was changed.",
                     "Try again in a few seconds, or use another node.");
         }
-        var image = api.state(Singletons.IMAGES).find(name).orElseThrow(() -> notFound(name));
-        var dependentVms = ImageUsers.of(image, api.reader().vms());
+        var image = api.state(Singletons.IMAGES).find(name).orElseThrow(() -> notFoundError(name));
+        var dependentVms = ImageDependents.of(image, api.reader().vms());
         if (!dependentVms.isEmpty()) {
-            throw inUse(name, dependentVms);
+            throw inUseError(name, dependentVms);
         }
         var caller = Caller.of(request);
         var command = new ImageInput.RemoveImage(name);
@@ -274,7 +274,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     /** Adds the image back if another node has created a VM from it in the meantime. */
     private HttpResponse undoRemovalIfInUse(ClusterImage image, Caller caller) {
         var name = image.name();
-        var dependentVms = ImageUsers.of(image, api.reader().vms());
+        var dependentVms = ImageDependents.of(image, api.reader().vms());
         if (dependentVms.isEmpty()) {
             return Responses.json(200, Map.of("name", name));
         }
@@ -292,10 +292,10 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                                         command,
                                         Optional.of(caller.auditEvent(command))),
                         refusal -> toProblem(name, refusal));
-        throw inUse(name, dependentVms);
+        throw inUseError(name, dependentVms);
     }
 
-    private static ProblemException inUse(String name, List<VmName> dependentVms) {
+    private static ProblemException inUseError(String name, List<VmName> dependentVms) {
         return ProblemException.conflict(
                 "Image '%s' is in use by %s %s. Nothing was changed."
                         .formatted(
@@ -307,7 +307,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
 
     private static Problem toProblem(String name, Reply.Refused<Images> refusal) {
         return switch (refusal.reason()) {
-            case NOT_FOUND -> notFound(name).problem();
+            case NOT_FOUND -> notFoundError(name).problem();
             case EXISTS, CONFLICT, UNSUPPORTED ->
                     new Problem(
                             Code.CONFLICT,
@@ -316,7 +316,7 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         };
     }
 
-    private static ProblemException notFound(String name) {
+    private static ProblemException notFoundError(String name) {
         return new ProblemException(
                 Code.IMAGE_NOT_FOUND,
                 "Image '%s' not found. Nothing was changed."
@@ -329,10 +329,10 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
      * server's copy. An empty string means that the copy is complete.
      */
     private Map<ServerName, Map<String, String>> queryImageProblems() {
-        if (api.reader().versionRefusal(ImageFeature.MIN_CLUSTER_VERSION).isPresent()) {
+        if (api.reader().errorIfVersionBelow(ImageFeature.MIN_CLUSTER_VERSION).isPresent()) {
             return Map.of();
         }
-        var replies = Handlers.await(api.servers().askAll(ServerQueryHandler.ListImages::new));
+        var replies = HandlerGroup.await(api.servers().askAll(ServerQueryHandler.ListImages::new));
         return replies.entrySet().stream()
                 .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().problems()));
     }

@@ -7,7 +7,7 @@ import dev.belay.entity.Reply;
 import dev.belay.feature.NodeContext;
 import dev.belay.model.ClusterImage;
 import dev.belay.replica.ImageStore;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import dev.belay.server.ServerQueryHandler;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -48,10 +48,10 @@ final class ImageSync {
             return;
         }
         try {
-            for (var image :
+            for (var missingImage :
                     store.reconcile(
                             node.reader().state(Singletons.IMAGES).all(), this::filesUsedByVms)) {
-                fetch(image);
+                fetch(missingImage);
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -59,7 +59,7 @@ final class ImageSync {
     }
 
     private Set<String> filesUsedByVms() {
-        return node.reader().vms().stream().flatMap(vm -> vm.spec().files()).collect(toSet());
+        return node.reader().vms().stream().flatMap(vmState -> vmState.spec().files()).collect(toSet());
     }
 
     /**
@@ -74,12 +74,12 @@ final class ImageSync {
             try {
                 var reply =
                         node.servers()
-                                .open(
+                                .openStream(
                                         server,
                                         replyTo -> new ServerQueryHandler.OpenImage(image, replyTo))
                                 .toCompletableFuture()
                                 .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
-                if (reply instanceof Reply.Done<GuestStreams>(var stream)) {
+                if (reply instanceof Reply.Done<RemoteStreams>(var stream)) {
                     receive(image, stream);
                     return;
                 }
@@ -100,7 +100,7 @@ final class ImageSync {
         }
     }
 
-    private void receive(ClusterImage image, GuestStreams source) throws IOException {
+    private void receive(ClusterImage image, RemoteStreams source) throws IOException {
         try (var in =
                 source.readOnlySource()
                         .runWith(StreamConverters.asInputStream(READ_TIMEOUT), node.system())) {

@@ -55,7 +55,7 @@ public final class ImageTransfer {
      * Takes a transfer slot and returns a path for the temporary file. Each file gets its own
      * directory, so that a VMDK image cannot refer to another upload.
      */
-    Path reserve(String name) {
+    Path reserveTemporaryFile(String name) {
         if (!transferSlots.tryAcquire()) {
             throw ProblemException.conflict(
                     "This server is already receiving 4 images. Nothing was changed.",
@@ -64,7 +64,7 @@ public final class ImageTransfer {
         return root.resolve(UUID.randomUUID().toString()).resolve(name);
     }
 
-    void release(Path file) {
+    void deleteAndReleaseSlot(Path file) {
         delete(file.resolveSibling(""));
         transferSlots.release();
     }

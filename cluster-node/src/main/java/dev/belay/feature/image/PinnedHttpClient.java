@@ -99,7 +99,7 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslConte
         Runnable disconnect = () -> killSwitch.abort(new IOException("the download has ended"));
         // The request stream stays open, because some servers treat a half-close as an abort.
         var pendingResponse =
-                Source.single(request(url))
+                Source.single(buildRequest(url))
                         .concat(Source.<HttpRequest>never())
                         .via(killSwitch.flow())
                         .via(connection)
@@ -123,7 +123,7 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslConte
         }
     }
 
-    private static HttpRequest request(URI url) {
+    private static HttpRequest buildRequest(URI url) {
         var asciiUrl = URI.create(url.toASCIIString());
         var path = asciiUrl.getRawPath().isEmpty() ? "/" : asciiUrl.getRawPath();
         var query = asciiUrl.getRawQuery() == null ? "" : "?" + asciiUrl.getRawQuery();

@@ -22,7 +22,7 @@ public final class ImportFeature {
                                 new PeriodicTask(
                                         "imports",
                                         "remove imported files",
-                                        () -> deleteUnusedFiles(node, stagingArea)))
+                                        () -> deleteUnneededFiles(node, stagingArea)))
                         .toList());
     }
 
@@ -35,15 +35,15 @@ public final class ImportFeature {
         return List.of(new ImportResource(api, staging));
     }
 
-    private static void deleteUnusedFiles(NodeContext node, ImportStagingArea staging) {
+    private static void deleteUnneededFiles(NodeContext node, ImportStagingArea staging) {
         // Delete files only if this node's VM list is up to date. A stale list could omit a VM that
         // needs them.
-        if (node.isCaughtUp().getAsBoolean() && node.reader().isCurrent()) {
-            staging.sweep(
+        if (node.isCaughtUp().getAsBoolean() && node.reader().isCaughtUp()) {
+            staging.deleteUnneededDirectories(
                     () ->
                             node.reader().vms().stream()
-                                    .map(vm ->
-                                            vm.vm().diskHistory().withoutUnneededImages(vm.spec()))
+                                    .map(state ->
+                                            state.vm().diskHistory().withoutUnneededImages(state.spec()))
                                     .flatMap(VmSpec::files)
                                     .toList(),
                     System.nanoTime());

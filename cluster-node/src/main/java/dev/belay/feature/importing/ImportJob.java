@@ -11,7 +11,7 @@ import dev.belay.input.FieldReader;
 import dev.belay.job.ProgressJob;
 import dev.belay.job.ProgressLine;
 import dev.belay.os.Directories;
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,9 +38,9 @@ final class ImportJob {
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
     private final CompletableFuture<ImportPlan> pendingPlan;
-    private final ImportStagingArea staging;
+    private final ImportStagingArea stagingArea;
     private final VmCreator creator;
-    private final Path directory;
+    private final Path stagingDirectory;
     private final ImportMonitor monitor;
     private final ProgressJob progressJob = new ProgressJob(this::cancel);
 
@@ -48,17 +48,17 @@ final class ImportJob {
     private int requestedVmCount;
 
     private ImportJob(
-            CompletableFuture<ImportPlan> plan, ImportStagingArea staging, VmCreator creator) {
+            CompletableFuture<ImportPlan> plan, ImportStagingArea stagingArea, VmCreator creator) {
         this.pendingPlan = plan.copy();
-        this.staging = staging;
+        this.stagingArea = stagingArea;
         this.creator = creator;
-        this.directory = staging.reserveDirectory();
-        this.monitor = staging.createMonitor(directory);
+        this.stagingDirectory = stagingArea.reserveDirectory();
+        this.monitor = stagingArea.createMonitor(stagingDirectory);
     }
 
     static ProgressJob start(
-            CompletableFuture<ImportPlan> plan, ImportStagingArea staging, VmCreator creator) {
-        var importJob = new ImportJob(plan, staging, creator);
+            CompletableFuture<ImportPlan> plan, ImportStagingArea stagingArea, VmCreator creator) {
+        var importJob = new ImportJob(plan, stagingArea, creator);
         return importJob.progressJob.start("import", _ -> importJob.run());
     }
 
@@ -71,22 +71,22 @@ final class ImportJob {
                 progressJob.reporter().reportWaiting("the source to be read and checked");
             }
             var plan = pendingPlan.join();
-            monitor.check();
-            Files.createDirectories(directory);
-            Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-            staging.copy(plan, directory, monitor, progressJob.reporter());
+            monitor.checkNotAborted();
+            Files.createDirectories(stagingDirectory);
+            Files.setPosixFilePermissions(stagingDirectory, PosixFilePermissions.fromString("rwx------"));
+            stagingArea.copyDisks(plan, stagingDirectory, monitor, progressJob.reporter());
             createVms(plan);
         } catch (IOException | RuntimeException e) {
-            onFailure(Failures.unwrap(e));
+            onFailure(FutureFailures.unwrap(e));
         } finally {
-            staging.releaseDirectory(directory);
+            stagingArea.releaseDirectory(stagingDirectory);
         }
     }
 
     private void createVms(ImportPlan plan) {
-        var specs = plan.vms().stream().map(vm -> plan.withCopiedDisks(vm, directory)).toList();
+        var specs = plan.vms().stream().map(vm -> plan.specWithCopiedDisks(vm, stagingDirectory)).toList();
         requestedVmCount = specs.size();
-        var warnings = creator.create(specs.stream().map(ImportedSpecJson::validate).toList());
+        var warnings = creator.create(specs.stream().map(ImportedSpecJson::validateAndComplete).toList());
         var vms = new ArrayList<ImportResource.ImportedVm>();
         for (int i = 0; i < specs.size(); i++) {
             var vm = plan.vms().get(i);
@@ -98,7 +98,7 @@ final class ImportJob {
                                     .toList()));
         }
         progressJob.send(
-                ProgressLine.succeeded(Map.of("server", staging.server().value(), "vms", vms)));
+                ProgressLine.succeeded(Map.of("server", stagingArea.server().value(), "vms", vms)));
     }
 
     private void onFailure(Throwable failure) {
@@ -111,10 +111,10 @@ final class ImportJob {
                                 && e.problem().code() != Problem.Code.OUTCOME_UNKNOWN);
         try {
             if (!vmMayExist) {
-                Directories.delete(directory);
+                Directories.delete(stagingDirectory);
             }
         } catch (IOException e) {
-            LOG.warn("Could not remove {}; will retry", directory, e);
+            LOG.warn("Could not remove {}; will retry", stagingDirectory, e);
         }
         var message =
                 switch (failure) {
@@ -122,7 +122,7 @@ final class ImportJob {
                             e.getMessage() + " Nothing was changed. " + e.remedy();
                     case ProblemException e -> e.problem().detail() + " " + e.problem().hint();
                     default -> {
-                        LOG.warn("The import into {} failed", directory, failure);
+                        LOG.warn("The import into {} failed", stagingDirectory, failure);
                         yield "%s. %s"
                                 .formatted(
                                         FieldReader.toDisplayText(failure.toString(), 300),

@@ -27,7 +27,7 @@ record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) 
     }
 
     private static ImportRequest read(FieldReader fields) {
-        var expectedFormat =
+        var pathDescription =
                 "the absolute path of an export on the server that receives the request";
         var path =
                 fields.required(
@@ -35,9 +35,9 @@ record ImportRequest(Path path, ImportOptions options, Map<String, Path> disks) 
                         fields.text(
                                 "path",
                                 MAX_TEXT_LENGTH,
-                                expectedFormat,
+                                pathDescription,
                                 text -> text.startsWith("/")),
-                        expectedFormat);
+                        pathDescription);
         var options =
                 new ImportOptions(
                         fields.text("name", MAX_TEXT_LENGTH),

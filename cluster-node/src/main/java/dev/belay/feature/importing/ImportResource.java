@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.feature.vm.VmCreator;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -65,7 +65,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
     }
 
     private HttpResponse importVms(HttpRequest request) {
-        boolean dryRun = QueryParameters.of(request, "dryRun").flag("dryRun", false);
+        boolean dryRun = QueryParameters.parseAndValidate(request, "dryRun").flag("dryRun", false);
         var caller = Caller.of(request);
         if (!caller.permissions().isForAllVms()) {
             throw new ProblemException(
@@ -78,20 +78,20 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                         conflict(
                                 "This node is a witness and cannot import VMs.",
                                 "Send the request to the server that has the files (--api)."));
-        var plan = readPlanAsync(stagingArea, importRequest);
+        var pendingPlan = readPlanAsync(stagingArea, importRequest);
         if (dryRun) {
-            awaitBriefly(plan);
-            if (!plan.isDone()) {
+            awaitUpToReadTimeout(pendingPlan);
+            if (!pendingPlan.isDone()) {
                 throw conflict(
                         "Timed out reading the source for a preview.",
                         "Check that its storage is responding. The import itself has no time limit.");
             }
-            return preview(plan.join());
+            return preview(pendingPlan.join());
         }
         var creator = new VmCreator(api, caller);
         var validatedPlan =
-                plan.thenCompose(loadedPlan ->
-                        Handlers.start(() -> {
+                pendingPlan.thenCompose(loadedPlan ->
+                        HandlerGroup.supplyAsync(() -> {
                             validate(loadedPlan, creator, stagingArea.server());
                             return loadedPlan;
                         }));
@@ -101,7 +101,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                                 String.valueOf(importRequest.path().getFileName()));
         // If validation fails quickly, the client gets an HTTP error. Otherwise the job waits for
         // the validation and reports any error in its progress stream.
-        awaitBriefly(validatedPlan);
+        awaitUpToReadTimeout(validatedPlan);
         var job = ImportJob.start(validatedPlan, stagingArea, creator);
         return api.tasks().trackAndRespond(request, title, Optional.empty(), job.updates());
     }
@@ -110,15 +110,15 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
      * Waits up to {@link #READ_TIMEOUT} for the plan. Throws if the plan fails within that time,
      * but returns normally on timeout.
      */
-    private static void awaitBriefly(CompletableFuture<ImportPlan> plan) {
-        Handlers.await(
+    private static void awaitUpToReadTimeout(CompletableFuture<ImportPlan> plan) {
+        HandlerGroup.await(
                 plan.thenApply(_ -> true)
                         .completeOnTimeout(false, READ_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
     }
 
     private void validate(ImportPlan plan, VmCreator creator, ServerName self) {
         api.reader()
-                .versionRefusal(MIN_CLUSTER_VERSION)
+                .errorIfVersionBelow(MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw conflict(ReplyAwaiter.asSentence(reason), "Finish the update first.");
                 });
@@ -146,10 +146,10 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         // when they first start.
         var onlyThisServer = new Placement(List.of(self), List.of(), List.of());
         try {
-            creator.check(
+            creator.validate(
                     plan.vms().stream()
                             .map(vm ->
-                                    ImportedSpecJson.validate(plan.withEmptyDisks(vm))
+                                    ImportedSpecJson.validateAndComplete(plan.specWithEmptyDisks(vm))
                                             .withPlacement(onlyThisServer))
                             .toList());
         } catch (ProblemException e) {

@@ -17,19 +17,19 @@ final class ImportedSpecJson {
     private ImportedSpecJson() {}
 
     static ObjectNode of(VmSpec spec) {
-        var vm = Json.MAPPER.createObjectNode();
-        vm.put("name", spec.name().value())
+        var json = Json.MAPPER.createObjectNode();
+        json.put("name", spec.name().value())
                 .put("system", enumLabel(spec.guestOs()))
                 .put("firmware", enumLabel(spec.firmware()))
                 .put("cpus", spec.cpus())
                 .put("memoryMiB", spec.memoryMiB())
                 .put("tpm", spec.hardware().hasTpm());
-        spec.hardware().uuid().ifPresent(uuid -> vm.put("uuid", uuid));
+        spec.hardware().uuid().ifPresent(uuid -> json.put("uuid", uuid));
         if (spec.guestAgent()) {
-            vm.put("guestAgent", true);
+            json.put("guestAgent", true);
         }
-        spec.after().forEach(dependency -> vm.withArrayProperty("after").add(dependency.value()));
-        var disks = vm.putArray("disks");
+        spec.startAfter().forEach(dependency -> json.withArrayProperty("after").add(dependency.value()));
+        var disks = json.putArray("disks");
         for (var disk : spec.disks()) {
             var fields =
                     disks.addObject()
@@ -41,20 +41,20 @@ final class ImportedSpecJson {
                 fields.put("sizeMiB", disk.sizeMiB());
             }
         }
-        var nics = vm.putArray("nics");
+        var nics = json.putArray("nics");
         for (var nic : spec.nics()) {
             var fields = nics.addObject().put("bridge", nic.bridge());
             nic.vlan().ifPresent(id -> fields.put("vlan", id));
             fields.put("mac", nic.mac()).put("model", enumLabel(nic.model()));
         }
-        return vm;
+        return json;
     }
 
     /**
      * Validates the specification by parsing it like user input. The returned specification
      * includes the internal disks that the parser adds.
      */
-    static VmSpec validate(VmSpec spec) {
+    static VmSpec validateAndComplete(VmSpec spec) {
         var json = of(spec);
         // Set the format explicitly. Detecting it would be unsafe, because a guest can write any
         // image header into its disk.
@@ -62,7 +62,7 @@ final class ImportedSpecJson {
         return switch (SpecParser.parse(json.toString(), DocumentParser.Syntax.JSON)) {
             case SpecParser.Parsed(var parsedSpec) -> parsedSpec;
             case SpecParser.InvalidFields(var errors) ->
-                    throw RequestBody.invalid(Problem.Code.INVALID_SPEC, errors);
+                    throw RequestBody.invalidFieldsError(Problem.Code.INVALID_SPEC, errors);
             case SpecParser.ParsedList _, SpecParser.Malformed _ ->
                     throw new IllegalStateException("Cannot parse the file of " + spec.name());
         };

@@ -3,7 +3,7 @@ package dev.belay.feature.membership;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.BodyReader;
 import dev.belay.http.ExceptionMapper;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.HttpServer;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
@@ -37,7 +37,7 @@ public final class JoinPort {
     private final Materializer materializer;
     private final RequestRateLimiter rateLimiter =
             new RequestRateLimiter(RATE_LIMIT, System::nanoTime);
-    private final Handlers handlers = new Handlers();
+    private final HandlerGroup handlers = new HandlerGroup();
 
     private JoinPort(MembershipResource membership, Materializer materializer) {
         this.membership = membership;
@@ -80,7 +80,7 @@ public final class JoinPort {
                                 "See: belay join --help");
                     }
                     if (!rateLimiter.tryAcquire()) {
-                        throw new ProblemException(rateLimiter.tooManyRequests());
+                        throw new ProblemException(rateLimiter.tooManyRequestsProblem());
                     }
                     return handlers.submit(() -> membership.join(request.withEntity(body)));
                 })

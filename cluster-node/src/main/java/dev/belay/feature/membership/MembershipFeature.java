@@ -27,10 +27,10 @@ public final class MembershipFeature {
     /**
      * Creates the feature.
      *
-     * @param restart exits this process immediately, so that it restarts with a changed voting role
-     * @param leave exits this process without a restart, after the node has been removed
+     * @param exitForRestart exits this process immediately, so that it restarts with a changed voting role
+     * @param exitAfterRemoval exits this process without a restart, after the node has been removed
      */
-    public static Feature of(NodeContext node, Runnable restart, Runnable leave) {
+    public static Feature of(NodeContext node, Runnable exitForRestart, Runnable exitAfterRemoval) {
         var voterReconciler =
                 new VoterReconciler(
                         node.model(), node.journal(), node.settings().intValue("journal.port"));
@@ -44,7 +44,7 @@ public final class MembershipFeature {
                                                 "membership",
                                                 "track cluster membership",
                                                 new MembershipSync(
-                                                                node, savedMembers, restart, leave)
+                                                                node, savedMembers, exitForRestart, exitAfterRemoval)
                                                         ::reconcile),
                                         new PeriodicTask(
                                                 "voters",
@@ -68,7 +68,7 @@ public final class MembershipFeature {
                                         name.equals(node.settings().self().name())
                                                 || model.isReachable(name),
                                         node.journal().isOnlyVoter(name.value()),
-                                        node.reader().view().votes(),
+                                        node.reader().view().quorum(),
                                         model.server(name).orElseGet(ServerState.Unknown::new),
                                         model.mayBeRunningVms(name))
                                 .refusalReason(node.reader().vms()));

@@ -91,7 +91,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
             return new EncryptionState(
                     state.version(),
                     state.enabled(),
-                    state.plaintextClosed(),
+                    state.mayClosePlaintextPorts(),
                     state.keys().stream()
                             .filter(key ->
                                     memberList.node(key.node()).isPresent()
@@ -100,7 +100,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                                     && !newNodeAddress.equals(
                                                             Optional.of(key.address()))))
                             .toList(),
-                    state.pendingRenewals());
+                    state.pendingRotations());
         }
     }
 
@@ -114,21 +114,21 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     public record MembershipContext(
             boolean isDynamic, Function<ServerName, Optional<String>> removalRefusal) {}
 
-    private record JoinRequest(MembershipInput.Join command, Optional<EncryptionInput.Admit> key) {}
+    private record JoinRequest(MembershipInput.Join command, Optional<EncryptionInput.Admit> keyRegistration) {}
 
     @Override
     public void register(RouteTable routes) {
         routes.on("inviteServer", this::createJoinToken);
-        routes.onNamed("removeServer", this::remove);
+        routes.onWithPathParameter("removeServer", this::remove);
     }
 
     private HttpResponse createJoinToken(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var token = Secrets.newJoinToken();
         submit(
                 Optional.of(Caller.of(request)),
                 "create join token",
-                new MembershipInput.Invite(Secrets.hash(token)),
+                new MembershipInput.Invite(Secrets.hashToHex(token)),
                 "Retrying is safe: an unused token expires within an hour");
         return Responses.json(
                 201,
@@ -151,7 +151,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     }
 
     private HttpResponse remove(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var node = parseName(name);
         var memberList =
                 submit(
@@ -176,12 +176,12 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
 
     /** Handles a join request, which arrives through the {@link JoinPort}. */
     HttpResponse join(HttpRequest request) {
-        var joinRequest =
+        var command =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
                         "token, name, address, witness, insteadOf, key and keyAddress",
                         MembershipResource::parseJoinRequest);
-        return join(joinRequest.command(), joinRequest.key());
+        return addNode(command.command(), command.keyRegistration());
     }
 
     /**
@@ -201,52 +201,52 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
      * Adds the node. The response is sent only after the node's WireGuard key is registered,
      * because the other nodes need that key to accept the node's traffic.
      */
-    private HttpResponse join(
-            MembershipInput.Join joinRequest, Optional<EncryptionInput.Admit> key) {
+    private HttpResponse addNode(
+            MembershipInput.Join command, Optional<EncryptionInput.Admit> keyRegistration) {
         var encryption = api.state(Singletons.ENCRYPTION);
-        if (encryption.enabled() && key.isEmpty()) {
+        if (encryption.enabled() && keyRegistration.isEmpty()) {
             throw ProblemException.conflict(
                     "This cluster's traffic is encrypted, but this machine has no WireGuard.",
                     "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. A container needs --cap-add NET_ADMIN --device /dev/net/tun. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
         // If the node already has a published key, update the key even if encryption is disabled.
         // Peers keep encrypting traffic to such a node until it reports that it accepts plaintext.
-        boolean hasPublishedKey = encryption.keyOf(joinRequest.name()).isPresent();
-        var keyToRegister = key.filter(_ -> encryption.enabled() || hasPublishedKey);
+        boolean hasPublishedKey = encryption.keyOf(command.name()).isPresent();
+        var neededRegistration = keyRegistration.filter(_ -> encryption.enabled() || hasPublishedKey);
         if (!hasPublishedKey) {
-            keyToRegister.ifPresent(admitCommand -> validateKey(encryption, admitCommand));
+            neededRegistration.ifPresent(registration -> validateKey(encryption, registration));
         }
-        var replacementRefusal = joinRequest.replacedNode().flatMap(context.removalRefusal());
+        var replacementRefusal = command.replacedNode().flatMap(context.removalRefusal());
         var memberList =
                 submit(
                         Optional.empty(),
-                        "join node %s from %s".formatted(joinRequest.name(), joinRequest.address()),
+                        "join node %s from %s".formatted(command.name(), command.address()),
                         new MembershipInput.Join(
-                                joinRequest.tokenHash(),
-                                joinRequest.name(),
-                                joinRequest.witness(),
-                                joinRequest.address(),
-                                joinRequest.replacedNode(),
+                                command.tokenHash(),
+                                command.name(),
+                                command.witness(),
+                                command.address(),
+                                command.replacedNode(),
                                 replacementRefusal),
                         "Retrying is safe: the same token and name give the same result");
-        var updatedEncryption = registerKey(keyToRegister);
-        return Responses.json(200, JoinResponse.of(memberList, joinRequest, updatedEncryption));
+        var updatedEncryption = registerKey(neededRegistration);
+        return Responses.json(200, JoinResponse.of(memberList, command, updatedEncryption));
     }
 
     /**
      * Validates the key before the node is added. A later failure would leave the node in the
      * member list, with its token used up.
      */
-    private static void validateKey(EncryptionState encryption, EncryptionInput.Admit key) {
-        if (EncryptionStateMachine.decide(encryption, Instant.now(), key)
+    private static void validateKey(EncryptionState encryption, EncryptionInput.Admit registration) {
+        if (EncryptionStateMachine.decide(encryption, Instant.now(), registration)
                 instanceof Rejected<EncryptionEvent, Void>(_, var reason)) {
             throw ProblemException.conflict(
                     ReplyAwaiter.asSentence(reason), "Nothing was changed.");
         }
     }
 
-    private Optional<EncryptionState> registerKey(Optional<EncryptionInput.Admit> key) {
-        if (key.isEmpty()) {
+    private Optional<EncryptionState> registerKey(Optional<EncryptionInput.Admit> registration) {
+        if (registration.isEmpty()) {
             // The new node will replay the whole cluster log. Send it the current encryption state,
             // so that it can ignore the obsolete states in the log.
             return Optional.of(api.state(Singletons.ENCRYPTION))
@@ -256,13 +256,13 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                 api.replyAwaiter()
                         .await(
                                 new ReplyAwaiter.RequestInfo(
-                                        "register key of " + key.get().node(),
+                                        "register key of " + registration.get().node(),
                                         "/api/v1/cluster/encryption",
                                         "Retrying is safe: the same token and name give the same result",
                                         true),
                                 api.entities()
                                         .request(
-                                                Singletons.ENCRYPTION, key.get(), Optional.empty()),
+                                                Singletons.ENCRYPTION, registration.get(), Optional.empty()),
                                 ReplyAwaiter.asConflict("Fix the problem and join again.")));
     }
 
@@ -281,7 +281,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                 fields.text(
                         "insteadOf", MAX_NAME_LENGTH, nameFormat, MembershipResource::isValidName);
         return new MembershipInput.Join(
-                Secrets.hash(
+                Secrets.hashToHex(
                         fields.required(
                                 "token", fields.text("token", MAX_TOKEN_LENGTH), "the token")),
                 new ServerName(name.isEmpty() ? "none" : name),
@@ -314,7 +314,7 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                                         new Reply.Refused<>(
                                                 Reason.UNSUPPORTED,
                                                 MembershipStateMachine.STATIC_MEMBERSHIP_MESSAGE)),
-                        ReplyAwaiter.mapByReason(Code.SERVER_NOT_FOUND, "Nothing was changed."));
+                        ReplyAwaiter.asProblemByReason(Code.SERVER_NOT_FOUND, "Nothing was changed."));
     }
 
     private static boolean isValidName(String text) {

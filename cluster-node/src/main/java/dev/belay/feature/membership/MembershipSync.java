@@ -34,7 +34,7 @@ final class MembershipSync {
     /**
      * At one poll per second, this many polls take longer than a change of the Raft configuration.
      */
-    private static final int MAX_REVOKED_PROMOTION_POLLS = 30;
+    private static final int POLLS_TO_CONFIRM_REVOCATION = 30;
 
     private static final Logger LOG = LoggerFactory.getLogger(MembershipSync.class);
     private static final Duration ASK_TIMEOUT = Duration.ofSeconds(3);
@@ -83,7 +83,7 @@ final class MembershipSync {
         // the reachable voters without a quorum.
         if (pendingMaxVoters > 0
                 && members.isFounded()
-                && settings.nodeDirectory().missingVoters(model::isReachable).isEmpty()
+                && settings.nodeDirectory().unreachableVoters(model::isReachable).isEmpty()
                 && tryCommit(new MembershipInput.SetMaxVoters(pendingMaxVoters))) {
             LOG.info("cluster.voters applied: up to {} nodes will vote", pendingMaxVoters);
             pendingMaxVoters = 0;
@@ -98,7 +98,7 @@ final class MembershipSync {
                     "this node's vote was revoked before it took effect; restarting the node process");
             saveRaftId(savedMembers.raftIdOf(savedMembers.self()));
             restart.run();
-        } else if (hasLostVote()) {
+        } else if (wasRemovedAsVoter()) {
             saveRaftId("");
             if (savedMembers.nodes().stream()
                     .noneMatch(node -> node.name().equals(savedMembers.self()))) {
@@ -123,7 +123,7 @@ final class MembershipSync {
                                 .raftIdOf(savedMembers.self())
                                 .equals(savedMembers.raftId());
         revokedPromotionPolls = appearsRevoked ? revokedPromotionPolls + 1 : 0;
-        return revokedPromotionPolls > MAX_REVOKED_PROMOTION_POLLS;
+        return revokedPromotionPolls > POLLS_TO_CONFIRM_REVOCATION;
     }
 
     private void createCluster() throws InterruptedException {
@@ -131,7 +131,7 @@ final class MembershipSync {
         try {
             // A new cluster has no nodes with older software, so it can use the newest cluster
             // version immediately.
-            for (int version = journal.version() + 1; version <= ClusterVersion.NEWEST; version++) {
+            for (int version = journal.clusterVersion() + 1; version <= ClusterVersion.NEWEST; version++) {
                 journal.upgradeVersion(version)
                         .toCompletableFuture()
                         .get(ASK_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
@@ -192,7 +192,7 @@ final class MembershipSync {
         }
     }
 
-    private boolean hasLostVote() throws InterruptedException {
+    private boolean wasRemovedAsVoter() throws InterruptedException {
         try {
             return journal.wasRemovedAsVoter()
                     .toCompletableFuture()

@@ -23,12 +23,12 @@ record VoterReconciler(ClusterModel model, RaftJournal journal, int raftPort) {
 
     void reconcile() throws InterruptedException {
         long appliedSequenceNr = model.lastSequenceNr(Singletons.MEMBERS.persistenceId());
-        var members = model.state(Singletons.MEMBERS);
-        if (!journal.isLeader() || !members.isFounded()) {
+        var memberList = model.state(Singletons.MEMBERS);
+        if (!journal.isLeader() || !memberList.isFounded()) {
             return;
         }
         var desiredVoters =
-                members.nodes().stream()
+                memberList.nodes().stream()
                         .filter(Member::hasVote)
                         .collect(
                                 toMap(
@@ -37,7 +37,7 @@ record VoterReconciler(ClusterModel model, RaftJournal journal, int raftPort) {
                                                 HostAddress.withBrackets(node.address())
                                                         + ":"
                                                         + raftPort));
-        if (journal.hasVoters(desiredVoters.keySet())) {
+        if (journal.hasExactVoters(desiredVoters.keySet())) {
             return;
         }
         try {

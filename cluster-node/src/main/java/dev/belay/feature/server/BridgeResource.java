@@ -1,7 +1,7 @@
 package dev.belay.feature.server;
 
 import dev.belay.http.ApiContext;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
@@ -27,13 +27,13 @@ record BridgeResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         List<ServerName> serversToQuery =
-                api.reader().version() < MIN_CLUSTER_VERSION
+                api.reader().clusterVersion() < MIN_CLUSTER_VERSION
                         ? List.of()
                         : api.servers().reachableServers();
         var replies =
-                Handlers.await(
+                HandlerGroup.await(
                         api.servers()
                                 .askEach(
                                         serversToQuery,

@@ -36,12 +36,12 @@ record DisarmResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return Responses.json(200, DisarmView.of(api.reader().cluster()));
     }
 
     private HttpResponse disarm(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var command =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -71,7 +71,7 @@ record DisarmResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse arm(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return submit(
                 Caller.of(request),
                 "arm",
@@ -80,12 +80,12 @@ record DisarmResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse submit(
-            Caller caller, String description, ClusterInput.Request command, String retryAdvice) {
+            Caller caller, String operation, ClusterInput.Request command, String retryAdvice) {
         var state =
                 api.replyAwaiter()
                         .await(
                                 new ReplyAwaiter.RequestInfo(
-                                        description, "/api/v1/disarm", retryAdvice, true),
+                                        operation, "/api/v1/disarm", retryAdvice, true),
                                 api.entities().request(command, caller.auditEvent(command)),
                                 DisarmResource::toProblem);
         return Responses.json(200, DisarmView.of(state));

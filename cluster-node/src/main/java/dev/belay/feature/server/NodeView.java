@@ -87,21 +87,21 @@ public record NodeView(
                                 state instanceof Registered registered
                                         ? Optional.of(registered.server())
                                         : Optional.empty());
-        var live = node.server().flatMap(ServerState::live);
-        var qemu = live.flatMap(Live::qemu);
-        var components = live.map(Live::components).orElse(List.of());
+        var liveState = node.server().flatMap(ServerState::asLive);
+        var qemu = liveState.flatMap(Live::qemu);
+        var components = liveState.map(Live::components).orElse(List.of());
         return new NodeView(
                 node.name(),
                 node.role(),
                 node.state(),
                 node.reachable(),
                 node.address(),
-                node.api(),
+                node.apiUrl(),
                 node.voter(),
                 server.map(registeredServer -> registeredServer.incarnation().value()),
                 server.map(Server::memoryMiB),
-                live.map(Live::reservedMiB),
-                live.map(Live::freeMiB),
+                liveState.map(Live::reservedMiB),
+                liveState.map(Live::freeMiB),
                 qemu.map(QemuInfo::version),
                 qemu.map(QemuInfo::machine),
                 qemu.map(QemuInfo::accelerator),
@@ -123,7 +123,7 @@ public record NodeView(
                         .map(Component::health)
                         .max(Comparator.naturalOrder()),
                 components,
-                node.openToAll(),
+                node.allowsAnonymousAccess(),
                 node.cutOffFrom(),
                 !quorum.canLose(node.name()));
     }

@@ -3,7 +3,7 @@ package dev.belay.feature.server;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.status.RebalancePlanner;
 import dev.belay.decision.vm.explanation.VmExplanation;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
@@ -51,17 +51,17 @@ record RebalanceResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse propose(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var accessibleVms =
                 api.reader().vms().stream()
-                        .filter(vm -> Caller.of(request).canAccess(vm.name()))
+                        .filter(state -> Caller.of(request).canAccess(state.name()))
                         .toList();
         return api.respondWith(
                 RebalancePlanner.propose(accessibleVms, api.reader().view(), Instant.now()));
     }
 
     private HttpResponse rebalance(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var steps =
                 RequestBody.read(
                         (HttpEntity.Strict) request.entity(),
@@ -116,34 +116,34 @@ record RebalanceResource(ApiContext api) implements Resource {
                 instanceof Reply.Refused<VmState>(_, var reason)) {
             throw abortError(name, reason);
         }
-        var elapsed = Duration.ZERO;
+        var elapsedOutsideSync = Duration.ZERO;
         while (true) {
             var view = api.reader().view();
-            var vm =
+            var state =
                     api.reader().vms().stream()
                             .filter(candidate -> candidate.name().equals(name))
                             .findFirst()
                             .orElseThrow(() -> abortError(name, "It was deleted"));
             boolean isOnTarget =
-                    RunRights.current(vm)
-                            .filter(runRight -> runRight.server().equals(target))
+                    ReplicaIds.current(state)
+                            .filter(replicaId -> replicaId.server().equals(target))
                             .isPresent();
             if (isOnTarget
-                    && VmExplanation.protection(vm, view) == VmExplanation.Protection.PROTECTED) {
+                    && VmExplanation.protection(state, view) == VmExplanation.Protection.PROTECTED) {
                 return;
             }
             // Allow a grace period, because this node's view may not include the request yet.
             boolean isAbandoned =
-                    !vm.vm().shouldRun()
+                    !state.vm().shouldRun()
                             || (!isOnTarget
-                                    && vm.vm().migrationTarget().isEmpty()
-                                    && elapsed.compareTo(START_TIMEOUT) > 0);
-            if (isAbandoned || elapsed.compareTo(FINISH_TIMEOUT) > 0) {
-                throw abortError(name, VmExplanation.of(vm, view));
+                                    && state.vm().migrationTarget().isEmpty()
+                                    && elapsedOutsideSync.compareTo(START_TIMEOUT) > 0);
+            if (isAbandoned || elapsedOutsideSync.compareTo(FINISH_TIMEOUT) > 0) {
+                throw abortError(name, VmExplanation.of(state, view));
             }
             Thread.sleep(POLL_INTERVAL);
-            if (!(vm instanceof VmState.Syncing)) {
-                elapsed = elapsed.plus(POLL_INTERVAL);
+            if (!(state instanceof VmState.Syncing)) {
+                elapsedOutsideSync = elapsedOutsideSync.plus(POLL_INTERVAL);
             }
         }
     }

@@ -5,7 +5,7 @@ import dev.belay.entity.Reply;
 import dev.belay.feature.Feature;
 import dev.belay.feature.NodeContext;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Resource;
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.voter.JournalException;
@@ -20,9 +20,9 @@ import java.util.function.Function;
 public final class ServerFeature {
     private ServerFeature() {}
 
-    public static Feature of(NodeContext node) {
+    public static Feature of(NodeContext context) {
         return new Feature(
-                api -> resources(api, name -> Handlers.start(() -> readmit(node, name))));
+                api -> resources(api, name -> HandlerGroup.supplyAsync(() -> readmit(context, name))));
     }
 
     /**
@@ -40,12 +40,12 @@ public final class ServerFeature {
                 new BridgeResource(api));
     }
 
-    private static Reply<NodeInfo> readmit(NodeContext node, ServerName name) {
+    private static Reply<NodeInfo> readmit(NodeContext context, ServerName name) {
         try {
-            Handlers.await(node.journal().readmit(name.value()));
+            HandlerGroup.await(context.journal().readmit(name.value()));
         } catch (JournalException.Refused refused) {
             return Reply.conflict(String.valueOf(refused.getMessage()));
         }
-        return new Reply.Done<>(new NodeLookup(node.reader()).node(name.value()));
+        return new Reply.Done<>(new NodeLookup(context.reader()).node(name.value()));
     }
 }

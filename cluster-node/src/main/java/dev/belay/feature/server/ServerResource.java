@@ -3,7 +3,7 @@ package dev.belay.feature.server;
 import dev.belay.admin.NodeInfo;
 import dev.belay.decision.server.ServerInput;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -30,7 +30,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * witnesses, which vote but run no VMs. GET requests return this node's local view.
  */
 record ServerResource(
-        ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmission)
+        ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter)
         implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
     private static final String RESTART_VMS_PARAMETER = "restartVms";
@@ -38,28 +38,28 @@ record ServerResource(
     @Override
     public void register(RouteTable routes) {
         routes.on("listServers", this::list);
-        routes.onNamed("showServer", this::show);
-        routes.onNamed("releaseServer", this::endQuarantine);
-        routes.onNamed("maintainServer", this::beginMaintenance);
-        routes.onNamed("activateServer", this::endMaintenance);
-        routes.onNamed("confirmServerOff", this::confirmPoweredOff);
-        routes.onNamed("readmitServer", this::readmit);
+        routes.onWithPathParameter("showServer", this::show);
+        routes.onWithPathParameter("releaseServer", this::endQuarantine);
+        routes.onWithPathParameter("maintainServer", this::beginMaintenance);
+        routes.onWithPathParameter("activateServer", this::endMaintenance);
+        routes.onWithPathParameter("confirmServerOff", this::confirmPoweredOff);
+        routes.onWithPathParameter("readmitServer", this::readmit);
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         return api.respondWith(
                 new NodeLookup(api.reader()).nodes().map(node -> toView(node, caller)).toList());
     }
 
     private HttpResponse show(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return api.respondWith(toView(new NodeLookup(api.reader()).node(name), Caller.of(request)));
     }
 
     private HttpResponse endQuarantine(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return submit(
                 Caller.of(request),
                 new NodeLookup(api.reader()).server(name),
@@ -69,7 +69,7 @@ record ServerResource(
 
     private HttpResponse beginMaintenance(String name, HttpRequest request) {
         boolean restartVms =
-                QueryParameters.of(request, RESTART_VMS_PARAMETER)
+                QueryParameters.parseAndValidate(request, RESTART_VMS_PARAMETER)
                         .flag(RESTART_VMS_PARAMETER, false);
         return submit(
                 Caller.of(request),
@@ -79,7 +79,7 @@ record ServerResource(
     }
 
     private HttpResponse endMaintenance(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return submit(
                 Caller.of(request),
                 new NodeLookup(api.reader()).server(name),
@@ -88,7 +88,7 @@ record ServerResource(
     }
 
     private HttpResponse confirmPoweredOff(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var server = new NodeLookup(api.reader()).server(name);
         RequestBody.read(
                 (HttpEntity.Strict) request.entity(),
@@ -108,25 +108,25 @@ record ServerResource(
     }
 
     private HttpResponse readmit(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var node = new NodeLookup(api.reader()).node(name);
-        return submit(
+        return awaitAndRespond(
                 node,
                 "Readmission",
-                readmission.apply(node.name()),
+                readmitVoter.apply(node.name()),
                 "Retrying is safe as long as the node has not been restarted");
     }
 
     private HttpResponse submit(
             Caller caller, NodeInfo server, ServerInput.Request request, String retryAdvice) {
-        return submit(
+        return awaitAndRespond(
                 server,
                 WireNames.of(request.getClass()),
                 api.entities().request(server.name(), request, caller.auditEvent(request)),
                 retryAdvice);
     }
 
-    private HttpResponse submit(
+    private HttpResponse awaitAndRespond(
             NodeInfo node,
             String action,
             CompletionStage<Reply<NodeInfo>> pendingReply,
@@ -142,14 +142,14 @@ record ServerResource(
                         .await(
                                 requestInfo,
                                 pendingReply,
-                                ReplyAwaiter.mapByReason(
+                                ReplyAwaiter.asProblemByReason(
                                         Code.SERVER_NOT_FOUND,
                                         "Check the server's status: belay server list, belay server show, or the 'explanation' field of GET /api/v1/servers."));
         return Responses.json(202, toView(updatedNode, Caller.ROOT));
     }
 
-    private static Incarnation incarnation(NodeInfo server) {
-        return server.server().orElse(new ServerState.Unknown())
+    private static Incarnation incarnation(NodeInfo node) {
+        return node.server().orElse(new ServerState.Unknown())
                         instanceof ServerState.Registered registered
                 ? registered.server().incarnation()
                 : Incarnation.NONE;
@@ -163,14 +163,14 @@ record ServerResource(
                 MaintenanceView.of(node, api.reader())
                         .map(maintenance -> maintenance.filterFor(caller)),
                 api.reader().cluster().disarmPeriod(),
-                api.reader().view().votes());
+                api.reader().view().quorum());
     }
 
     private List<VmName> vmsWithSecondaryOn(NodeInfo node) {
         return api.reader().vms().stream()
                 .filter(vm ->
-                        RunRights.secondary(vm)
-                                .filter(runRight -> runRight.server().equals(node.name()))
+                        ReplicaIds.secondary(vm)
+                                .filter(replicaId -> replicaId.server().equals(node.name()))
                                 .isPresent())
                 .map(vm -> vm.name())
                 .toList();

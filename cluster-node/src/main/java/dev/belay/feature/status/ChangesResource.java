@@ -34,7 +34,7 @@ final class ChangesResource extends AllDirectives implements Resource {
 
     private static final int POLLS_PER_HEARTBEAT = 8;
 
-    private static final Marshaller<Source<ByteString, ?>, RequestEntity> EVENT_STREAM =
+    private static final Marshaller<Source<ByteString, ?>, RequestEntity> EVENT_STREAM_MARSHALLER =
             Marshaller.withFixedContentType(
                     MediaTypes.TEXT_EVENT_STREAM.toContentType(),
                     events ->
@@ -49,11 +49,11 @@ final class ChangesResource extends AllDirectives implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.onStream("followChanges", this::stream);
+        routes.onRoute("followChanges", this::streamChanges);
     }
 
-    private Route stream(HttpRequest request) {
-        QueryParameters.of(request);
+    private Route streamChanges(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         return completeOK(
                 Source.tick(Duration.ZERO, POLL_INTERVAL, POLL_INTERVAL)
                         .map(_ -> currentEvent())
@@ -62,7 +62,7 @@ final class ChangesResource extends AllDirectives implements Resource {
                             return deduplicator::filter;
                         })
                         .via(Reauthentication.whileAuthenticated(request)),
-                EVENT_STREAM);
+                EVENT_STREAM_MARSHALLER);
     }
 
     private String currentEvent() {
@@ -71,7 +71,7 @@ final class ChangesResource extends AllDirectives implements Resource {
                         Json.serialize(
                                 Map.of(
                                         "changes", reader.changeCount(),
-                                        "current", reader.isCurrent())));
+                                        "current", reader.isCaughtUp())));
     }
 
     /** Drops repeated events on one stream, except for heartbeats. */

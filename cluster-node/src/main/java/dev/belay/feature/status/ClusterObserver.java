@@ -49,26 +49,26 @@ public final class ClusterObserver {
                                         view.disarmPeriod(),
                                         // The result of a failover drill may mention any VM.
                                         caller.permissions().isForAllVms()
-                                                ? reader.state(Singletons.DRILLS)
+                                                ? reader.state(Singletons.DRILL_PLAN)
                                                 : DrillPlan.EMPTY))
                         .toList(),
-                reader.isCurrent(),
-                reader.state(Singletons.BACKUPS).plans().stream()
+                reader.isCaughtUp(),
+                reader.state(Singletons.BACKUP_PLANS).plans().stream()
                         .filter(plan ->
                                 caller.canAccess(plan.vm()) && plan.needsAttention(Instant.now()))
                         .toList(),
-                caller.permissions().isForAllVms() ? notices(reader, nodes) : List.of());
+                caller.permissions().isForAllVms() ? collectConcerns(reader, nodes) : List.of());
     }
 
-    private static List<Concern> notices(ClusterReader reader, List<NodeInfo> nodes) {
+    private static List<Concern> collectConcerns(ClusterReader reader, List<NodeInfo> nodes) {
         // Remove duplicates: after a leader change, both the old and the new leader may report that
         // calls to the heartbeat URL fail.
         var concernsById = new TreeMap<String, Concern>();
         Stream.concat(
-                        reader.notices().stream(),
+                        reader.localNotices().stream(),
                         nodes.stream()
-                                .flatMap(node -> reader.report(node.name()).stream())
-                                .flatMap(report -> report.problems().stream()))
+                                .flatMap(node -> reader.latestReportOf(node.name()).stream())
+                                .flatMap(report -> report.concerns().stream()))
                 .forEach(concern -> concernsById.putIfAbsent(concern.id(), concern));
 
         return List.copyOf(concernsById.values());
@@ -80,7 +80,7 @@ public final class ClusterObserver {
         }
         var shortages = new HashMap<>(view.shortages());
         shortages.keySet().removeIf(vm -> !caller.canAccess(vm));
-        return view.with(shortages);
+        return view.withShortages(shortages);
     }
 
     private static ObservedNode observeNode(
@@ -93,7 +93,7 @@ public final class ClusterObserver {
                 NodeView.describeState(node, disarmPeriod),
                 node.cutOffFrom(),
                 node.clockAhead(),
-                node.openToAll().orElse(false),
+                node.allowsAnonymousAccess().orElse(false),
                 node.fenceAgentError(),
                 drills.schedule()
                         .flatMap(_ -> drills.lastDrillOf(node.name()))

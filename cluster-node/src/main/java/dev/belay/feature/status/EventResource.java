@@ -2,10 +2,10 @@ package dev.belay.feature.status;
 
 import dev.belay.cluster.JournalFeed;
 import dev.belay.cluster.JournalFeed.Entry;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.http.ApiLimits;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.QueryParameters;
 import dev.belay.http.Reauthentication;
 import dev.belay.http.Resource;
@@ -37,7 +37,7 @@ final class EventResource extends AllDirectives implements Resource {
     private static final int DEFAULT_PAGE_SIZE = 100;
     private static final ContentType CONTENT_TYPE = MediaTypes.TEXT_EVENT_STREAM.toContentType();
 
-    private static final Marshaller<Source<ByteString, NotUsed>, RequestEntity> EVENT_STREAM =
+    private static final Marshaller<Source<ByteString, NotUsed>, RequestEntity> EVENT_STREAM_MARSHALLER =
             Marshaller.withFixedContentType(
                     CONTENT_TYPE, events -> HttpEntities.createChunked(CONTENT_TYPE, events));
 
@@ -59,11 +59,11 @@ final class EventResource extends AllDirectives implements Resource {
     @Override
     public void register(RouteTable routes) {
         routes.on("listEvents", this::listEvents);
-        routes.onStream("streamEvents", this::stream);
+        routes.onRoute("streamEvents", this::streamEvents);
     }
 
     private HttpResponse listEvents(HttpRequest request) {
-        var query = QueryParameters.of(request, "from", "max", "name", "by", "latest");
+        var query = QueryParameters.parseAndValidate(request, "from", "max", "name", "by", "latest");
         var filter = entryFilter(query, Caller.of(request));
         var pageSize = (int) query.number("max", 1, MAX_PAGE_SIZE).orElse(DEFAULT_PAGE_SIZE);
         var from =
@@ -72,15 +72,15 @@ final class EventResource extends AllDirectives implements Resource {
                                 query.flag("latest", false)
                                         ? Math.max(1, feed.newestOffset() - pageSize + 1)
                                         : 1);
-        var entries = Handlers.await(feed.read(from, pageSize), limits.requestTimeout());
+        var entries = HandlerGroup.await(feed.read(from, pageSize), limits.requestTimeout());
         var nextOffset = entries.isEmpty() ? from : entries.getLast().offset() + 1;
         return Responses.json(
                 200,
                 new Page(entries.stream().filter(filter).map(EventView::of).toList(), nextOffset));
     }
 
-    private Route stream(HttpRequest request) {
-        var query = QueryParameters.of(request, "from", "name", "by");
+    private Route streamEvents(HttpRequest request) {
+        var query = QueryParameters.parseAndValidate(request, "from", "name", "by");
         // A reconnecting browser repeats the query and adds the Last-Event-ID header, so the header
         // takes precedence.
         var from =
@@ -95,7 +95,7 @@ final class EventResource extends AllDirectives implements Resource {
                                 entryFilter(query, Caller.of(request)),
                                 limits.heartbeatInterval())
                         .via(Reauthentication.whileAuthenticated(request)),
-                EVENT_STREAM);
+                EVENT_STREAM_MARSHALLER);
     }
 
     /**
@@ -113,7 +113,7 @@ final class EventResource extends AllDirectives implements Resource {
                 query.text("by")
                         .map(principal ->
                                 nameFilter.and(entry ->
-                                        entry.event() instanceof RequestAudited audit
+                                        entry.event() instanceof AuditRecord audit
                                                 && audit.principal().equals(principal)))
                         .orElse(nameFilter);
         return caller.permissions().isForAllVms()
@@ -128,7 +128,7 @@ final class EventResource extends AllDirectives implements Resource {
                 .map(HttpHeader::value)
                 .map(id ->
                         OptionalLong.of(
-                                QueryParameters.number("Last-Event-ID", id, 0, Long.MAX_VALUE - 2)
+                                QueryParameters.parseNumber("Last-Event-ID", id, 0, Long.MAX_VALUE - 2)
                                         + 1))
                 .orElse(OptionalLong.empty());
     }

@@ -27,12 +27,12 @@ public record EventView(
         ObjectNode event) {
 
     static EventView of(Entry entry) {
-        var id = entry.persistenceId();
-        int separator = id.indexOf('|');
+        var persistenceId = entry.persistenceId();
+        int separatorIndex = persistenceId.indexOf('|');
         return new EventView(
                 entry.offset(),
-                id,
-                separator < 0 ? "" : id.substring(0, separator),
+                persistenceId,
+                separatorIndex < 0 ? "" : persistenceId.substring(0, separatorIndex),
                 entityName(entry),
                 entry.sequenceNr(),
                 timestampOf(entry.event()),
@@ -44,8 +44,8 @@ public record EventView(
     }
 
     static String entityName(Entry entry) {
-        var id = entry.persistenceId();
-        return id.substring(id.indexOf('|') + 1);
+        var persistenceId = entry.persistenceId();
+        return persistenceId.substring(persistenceId.indexOf('|') + 1);
     }
 
     private static Optional<Instant> timestampOf(Object event) {

@@ -30,7 +30,7 @@ record HealthResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse checkLiveness(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return Responses.json(200, Map.of("live", true));
     }
 
@@ -38,7 +38,7 @@ record HealthResource(ApiContext api) implements Resource {
         if (!Reauthentication.isAuthenticated(request)) {
             return checkReadinessWithoutDetails(request);
         }
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var readiness = api.reader().readiness();
         var disarmDescription = api.reader().cluster().disarmPeriod().map(DisarmPeriod::describe);
         if (readiness.ready()) {
@@ -62,7 +62,7 @@ record HealthResource(ApiContext api) implements Resource {
 
     /** Responds to an unauthenticated caller, without revealing details about the cluster. */
     private HttpResponse checkReadinessWithoutDetails(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         if (!api.reader().readiness().ready()) {
             throw new ProblemException(
                     Code.NOT_READY,

@@ -11,7 +11,7 @@ import dev.belay.decision.server.ServerState;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.ObservedCluster;
 import dev.belay.decision.status.VmCondition;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
@@ -76,11 +76,11 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("metrics", this::show);
+        routes.on("metrics", this::serveMetrics);
     }
 
-    private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse serveMetrics(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         var metrics =
                 new ArrayList<>(
@@ -88,7 +88,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                 localMetrics.lockstep().get().stream()
                                         .filter(stats -> caller.canAccess(stats.vm()))
                                         .toList()));
-        metrics.add(componentHealth());
+        metrics.add(componentHealthGauge());
         metrics.addAll(loadMetrics(caller));
         localMetrics
                 .leaseRenewals()
@@ -106,10 +106,10 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         localMetrics.journalAppends().get()));
         var cluster = ClusterObserver.observe(api.reader(), caller);
         if (cluster.isCurrent()) {
-            var conditions = cluster.conditions();
+            var conditions = cluster.vmConditions();
             metrics.addAll(vmMetrics(cluster, conditions));
             metrics.addAll(serverMetrics(cluster));
-            metrics.add(concernCounts(HealthSummary.of(cluster, conditions)));
+            metrics.add(openProblemsGauge(HealthSummary.of(cluster, conditions)));
         }
         return Responses.text(format(metrics));
     }
@@ -132,7 +132,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     private static MetricSnapshot histogram(String name, String help, Snapshot durations) {
         var bounds =
                 Stream.concat(
-                                durations.bounds().stream().map(MetricsResource::seconds),
+                                durations.bounds().stream().map(MetricsResource::toSeconds),
                                 Stream.of(Double.POSITIVE_INFINITY))
                         .toList();
         return new HistogramSnapshot(
@@ -140,13 +140,13 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 List.of(
                         new HistogramDataPointSnapshot(
                                 ClassicHistogramBuckets.of(bounds, durations.counts()),
-                                seconds(durations.sum()),
+                                toSeconds(durations.sum()),
                                 Labels.EMPTY,
                                 Exemplars.EMPTY,
                                 0)));
     }
 
-    private static double seconds(Duration time) {
+    private static double toSeconds(Duration time) {
         return time.toNanos() / 1e9;
     }
 
@@ -189,45 +189,45 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         .toList();
         var metrics = new ArrayList<MetricSnapshot>();
         Map.of("vm", vmSamples, "server", serverSamples)
-                .forEach((label, samples) -> {
+                .forEach((scope, samples) -> {
                     metrics.add(
                             loadGauge(
-                                    label,
+                                    scope,
                                     samples,
                                     "cpu_ratio",
                                     "Share of all its CPUs that is busy.",
                                     item -> item.cpuPercent() / 100));
                     metrics.add(
                             loadGauge(
-                                    label,
+                                    scope,
                                     samples,
                                     "memory_used_bytes",
                                     "Memory in use on a server, or resident for a VM.",
                                     LoadSample::memoryBytes));
                     metrics.add(
                             loadGauge(
-                                    label,
+                                    scope,
                                     samples,
                                     "disk_read_bytes_per_second",
                                     "Rate of disk reads.",
                                     LoadSample::diskReadBytes));
                     metrics.add(
                             loadGauge(
-                                    label,
+                                    scope,
                                     samples,
                                     "disk_write_bytes_per_second",
                                     "Rate of disk writes.",
                                     LoadSample::diskWriteBytes));
                     metrics.add(
                             loadGauge(
-                                    label,
+                                    scope,
                                     samples,
                                     "network_in_bytes_per_second",
                                     "Rate of received traffic.",
                                     LoadSample::networkInBytes));
                     metrics.add(
                             loadGauge(
-                                    label,
+                                    scope,
                                     samples,
                                     "network_out_bytes_per_second",
                                     "Rate of sent traffic.",
@@ -251,28 +251,28 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     }
 
     private static MetricSnapshot loadGauge(
-            String label,
+            String scope,
             List<Map.Entry<String, LoadSample>> samples,
             String name,
             String help,
             ToDoubleFunction<LoadSample> value) {
         return gaugePerItem(
-                "belay_%s_%s".formatted(label, name),
+                "belay_%s_%s".formatted(scope, name),
                 help,
                 samples,
-                label,
+                scope,
                 Map.Entry::getKey,
-                item -> value.applyAsDouble(item.getValue()));
+                entry -> value.applyAsDouble(entry.getValue()));
     }
 
-    private MetricSnapshot componentHealth() {
+    private MetricSnapshot componentHealthGauge() {
         var self = api.reader().readiness().node();
         return gauge(
                 "belay_component_health",
                 "Health of a server component: 0 healthy, 1 unknown, 2 degraded, 3 failed.",
                 api.reader().nodes().stream()
                         .filter(node -> node.name().equals(self))
-                        .flatMap(node -> node.server().flatMap(ServerState::live).stream())
+                        .flatMap(node -> node.server().flatMap(ServerState::asLive).stream())
                         .flatMap(liveServer -> liveServer.components().stream())
                         .map(component ->
                                 dataPoint(
@@ -297,26 +297,26 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
     private static List<MetricSnapshot> vmMetrics(
             ObservedCluster cluster, Map<VmName, VmCondition> conditions) {
         var vmsThatShouldRun =
-                conditions.entrySet().stream().filter(vm -> vm.getValue().isWanted()).toList();
+                conditions.entrySet().stream().filter(entry -> entry.getValue().shouldBeRunning()).toList();
         return List.of(
                 gauge(
                         "belay_vm_up",
                         "Whether a VM that should be running is up: 1 if up, 0 if down or unknown.",
                         vmsThatShouldRun.stream()
-                                .map(vm ->
+                                .map(entry ->
                                         dataPoint(
-                                                vm.getValue().isUp() ? 1 : 0,
+                                                entry.getValue().isUp() ? 1 : 0,
                                                 "vm",
-                                                vm.getKey().value()))),
+                                                entry.getKey().value()))),
                 gauge(
                         "belay_vm_protected",
                         "Whether a VM that should be running is protected against the next failure.",
                         vmsThatShouldRun.stream()
-                                .map(vm ->
+                                .map(entry ->
                                         dataPoint(
-                                                vm.getValue() == VmCondition.PROTECTED ? 1 : 0,
+                                                entry.getValue() == VmCondition.PROTECTED ? 1 : 0,
                                                 "vm",
-                                                vm.getKey().value()))),
+                                                entry.getKey().value()))),
                 gauge(
                         "belay_vm_info",
                         "Placement and protection level of a VM.",
@@ -326,10 +326,10 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                 "belay_vm_failovers",
                                 "Failovers since the VM was created, excluding planned migrations."),
                         cluster.vms().stream()
-                                .map(vm ->
+                                .map(entry ->
                                         new CounterDataPointSnapshot(
-                                                vm.vm().failoverCount(),
-                                                Labels.of("vm", name(vm)),
+                                                entry.vm().failoverCount(),
+                                                Labels.of("vm", vmName(entry)),
                                                 null,
                                                 0))
                                 .toList()),
@@ -337,8 +337,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         "belay_vm_last_failover_seconds",
                         "Duration of the VM's last failover, from the first sign of failure until the VM was running again.",
                         cluster.vms().stream()
-                                .flatMap(vm ->
-                                        vm.vm().reports().reversed().stream()
+                                .flatMap(entry ->
+                                        entry.vm().failoverReports().reversed().stream()
                                                 .filter(report -> !report.isPlanned())
                                                 .flatMap(report -> report.duration().stream())
                                                 .limit(1)
@@ -346,29 +346,29 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                                                         dataPoint(
                                                                 duration.toMillis() / 1000.0,
                                                                 "vm",
-                                                                name(vm))))));
+                                                                vmName(entry))))));
     }
 
-    private static String name(Present vm) {
-        return vm.name().value();
+    private static String vmName(Present state) {
+        return state.name().value();
     }
 
-    private static GaugeDataPointSnapshot vmInfo(Present vm) {
+    private static GaugeDataPointSnapshot vmInfo(Present state) {
         return dataPoint(
                 1,
                 "vm",
-                name(vm),
+                vmName(state),
                 "level",
-                vm.spec().level().name().toLowerCase(Locale.ROOT),
+                state.spec().level().name().toLowerCase(Locale.ROOT),
                 "server",
-                RunRights.current(vm).map(runRight -> runRight.server().value()).orElse(""),
+                ReplicaIds.current(state).map(replicaId -> replicaId.server().value()).orElse(""),
                 "second",
-                RunRights.secondary(vm).map(runRight -> runRight.server().value()).orElse(""));
+                ReplicaIds.secondary(state).map(replicaId -> replicaId.server().value()).orElse(""));
     }
 
     private static List<MetricSnapshot> serverMetrics(ObservedCluster cluster) {
         var servers = cluster.view().servers();
-        var quorum = cluster.view().votes();
+        var quorum = cluster.view().quorum();
         return List.of(
                 gaugePerItem(
                         "belay_server_up",
@@ -397,11 +397,11 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         Stream.of(dataPoint(quorum.tolerableFailures()))));
     }
 
-    private static MetricSnapshot concernCounts(HealthSummary status) {
+    private static MetricSnapshot openProblemsGauge(HealthSummary summary) {
         return gauge(
                 "belay_concerns",
                 "Number of open problems, as shown by belay status. Action is required if urgency is now or soon.",
-                status.concerns().stream()
+                summary.concerns().stream()
                         .collect(
                                 groupingBy(
                                         concern ->
@@ -460,7 +460,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                         statistics,
                         "checkpoint_delay_seconds",
                         "Interval between periodic checkpoints.",
-                        stats -> stats.delayMillis() / 1000.0),
+                        stats -> stats.checkpointIntervalMillis() / 1000.0),
                 lockstepGauge(
                         statistics,
                         "latency_budget_seconds",

@@ -56,7 +56,7 @@ final class OverviewResource implements Resource {
     private record CachedOverview(
             ObservedCluster fullCluster,
             ObservedCluster visibleCluster,
-            List<String> urls,
+            List<String> consoleUrls,
             OverviewView overview) {}
 
     OverviewResource(ApiContext api) {
@@ -65,30 +65,30 @@ final class OverviewResource implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("showOverview", this::show);
+        routes.on("showOverview", this::showOverview);
         routes.on("listConcerns", this::listConcerns);
-        routes.onNamed("forecastLoss", this::showForecast);
+        routes.onWithPathParameter("forecastLoss", this::showForecast);
     }
 
-    private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse showOverview(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
         var fullCluster = ClusterObserver.observe(reader);
         var visibleCluster =
                 caller.permissions().isForAllVms()
                         ? fullCluster
                         : ClusterObserver.observe(reader, caller);
-        var urls = reader.nodes().stream().map(this::url).toList();
+        var consoleUrls = reader.nodes().stream().map(this::consoleUrl).toList();
         var cacheEntry =
                 cache.filter(cached ->
                                 cached.fullCluster().equals(fullCluster)
                                         && cached.visibleCluster().equals(visibleCluster)
-                                        && cached.urls().equals(urls))
+                                        && cached.consoleUrls().equals(consoleUrls))
                         .orElseGet(() ->
                                 new CachedOverview(
                                         fullCluster,
                                         visibleCluster,
-                                        urls,
+                                        consoleUrls,
                                         buildOverview(
                                                 fullCluster, visibleCluster, caller::canAccess)));
         cache = Optional.of(cacheEntry);
@@ -96,13 +96,13 @@ final class OverviewResource implements Resource {
     }
 
     private HttpResponse listConcerns(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var cluster = ClusterObserver.observe(reader, Caller.of(request));
         return respond(cluster, HealthSummary.of(cluster));
     }
 
     private HttpResponse showForecast(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var cluster = ClusterObserver.observe(reader);
         var node =
                 cluster.nodes().stream()
@@ -116,30 +116,30 @@ final class OverviewResource implements Resource {
                                         "List nodes: belay server list, or GET /api/v1/servers."));
         return respond(
                 cluster,
-                forecastFailure(node, cluster).restrictedTo(Caller.of(request)::canAccess));
+                forecastLossOf(node, cluster).restrictedTo(Caller.of(request)::canAccess));
     }
 
-    private Forecast forecastFailure(ObservedNode node, ObservedCluster cluster) {
+    private Forecast forecastLossOf(ObservedNode node, ObservedCluster cluster) {
         return FailureForecaster.forecast(node, cluster, Instant.now());
     }
 
     private static HttpResponse respond(ObservedCluster cluster, Object value) {
-        return Responses.json(200, value, Responses.currentHeader(cluster.isCurrent()));
+        return Responses.json(200, value, Responses.freshnessHeader(cluster.isCurrent()));
     }
 
     private OverviewView buildOverview(
             ObservedCluster fullCluster,
             ObservedCluster visibleCluster,
             Predicate<VmName> canAccess) {
-        var conditions = visibleCluster.conditions();
+        var conditions = visibleCluster.vmConditions();
         return new OverviewView(
                 reader.readiness().node(),
                 HealthSummary.of(visibleCluster, conditions),
                 nodeSummaries(fullCluster, canAccess),
                 visibleCluster.vms().stream()
-                        .map(vm ->
+                        .map(vmState ->
                                 VmSummary.of(
-                                        vm, conditions.getOrDefault(vm.name(), VmCondition.OFF)))
+                                        vmState, conditions.getOrDefault(vmState.name(), VmCondition.OFF)))
                         .toList(),
                 OverviewView.recentFailovers(visibleCluster.vms()));
     }
@@ -166,25 +166,25 @@ final class OverviewResource implements Resource {
                 .filter(_ -> node.reachable() && cluster.isCurrent())
                 .findFirst()
                 .map(candidate ->
-                        forecastFailure(candidate, cluster).restrictedTo(canAccess).shortSummary());
+                        forecastLossOf(candidate, cluster).restrictedTo(canAccess).shortSummary());
     }
 
     private NodeSummary nodeSummary(NodeInfo node, Optional<String> failureForecast) {
-        var liveServer = node.server().flatMap(ServerState::live).filter(_ -> node.reachable());
+        var liveServer = node.server().flatMap(ServerState::asLive).filter(_ -> node.reachable());
         return new NodeSummary(
                 node.name(),
                 node.role(),
                 node.state(),
-                url(node),
-                liveServer.map(server -> server.server().memoryMiB()),
+                consoleUrl(node),
+                liveServer.map(live -> live.server().memoryMiB()),
                 liveServer.map(ServerState.Live::freeMiB),
                 node.vms().size(),
                 failureForecast);
     }
 
-    private String url(NodeInfo node) {
-        return node.api().isEmpty()
-                ? reader.report(node.name()).map(NodeReport::console).orElse("")
-                : node.api();
+    private String consoleUrl(NodeInfo node) {
+        return node.apiUrl().isEmpty()
+                ? reader.latestReportOf(node.name()).map(NodeReport::consoleUrl).orElse("")
+                : node.apiUrl();
     }
 }

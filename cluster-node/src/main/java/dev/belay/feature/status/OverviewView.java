@@ -3,12 +3,12 @@ package dev.belay.feature.status;
 import dev.belay.decision.Failover;
 import dev.belay.decision.status.HealthSummary;
 import dev.belay.decision.status.VmCondition;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.FailingOver;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Syncing;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -75,10 +75,10 @@ public record OverviewView(
                     spec.level(),
                     condition,
                     // Show no primary during a failover, because the primary has failed.
-                    RunRights.current(state)
+                    ReplicaIds.current(state)
                             .filter(_ -> !(state instanceof FailingOver))
-                            .map(RunRight::server),
-                    RunRights.secondary(state).map(RunRight::server),
+                            .map(ReplicaId::server),
+                    ReplicaIds.secondary(state).map(ReplicaId::server),
                     state instanceof VmState.Lockstep,
                     state instanceof Syncing syncing
                             ? Optional.of(syncing.percent())
@@ -115,7 +115,7 @@ public record OverviewView(
     static List<FailoverSummary> recentFailovers(List<Present> vms) {
         return vms.stream()
                 .flatMap(state ->
-                        Stream.concat(state.vm().reports().stream(), state.vm().failover().stream())
+                        Stream.concat(state.vm().failoverReports().stream(), state.vm().failover().stream())
                                 .map(failover -> FailoverSummary.of(state.name(), failover)))
                 .sorted(Comparator.comparing(FailoverSummary::startedAt).reversed())
                 .limit(MAX_RECENT_FAILOVERS)

@@ -27,25 +27,25 @@ public final class StatusFeature {
         var localMetrics =
                 new MetricsResource.LocalMetrics(
                         () ->
-                                node.hypervisor()
+                                node.inspector()
                                         .map(ServerInspector::lockstepStatistics)
                                         .orElse(List.of()),
                         () -> leaseRenewer.map(LeaseRenewer::renewalLatency),
                         node.journal()::appendLatency,
                         () ->
-                                node.hypervisor()
-                                        .map(server -> server.loadHistory().latest())
+                                node.inspector()
+                                        .map(inspector -> inspector.loadHistory().latestSamples())
                                         .orElse(Map.of()));
         return new Feature(
                 api -> resources(api, feed, localMetrics),
-                node.hypervisor().stream()
-                        .map(server ->
+                node.inspector().stream()
+                        .map(inspector ->
                                 new PeriodicTask(
                                         "load",
                                         "measure the load",
                                         LoadHistory.SAMPLE_INTERVAL,
                                         () -> LoadHistory.SAMPLE_INTERVAL,
-                                        server::sampleLoad))
+                                        inspector::sampleLoad))
                         .toList());
     }
 
@@ -56,7 +56,7 @@ public final class StatusFeature {
                 new ChangesResource(api),
                 new EventResource(feed, api.limits()),
                 new HealthResource(api),
-                new LoadResource(api),
+                new UsageHistoryResource(api),
                 new TaskResource(api),
                 new MetricsResource(api, localMetrics));
     }

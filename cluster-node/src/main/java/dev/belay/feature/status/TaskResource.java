@@ -17,16 +17,16 @@ record TaskResource(ApiContext api) implements Resource {
     @Override
     public void register(RouteTable routes) {
         routes.on("listTasks", this::list);
-        routes.onNamed("cancelTask", this::cancel);
+        routes.onWithPathParameter("cancelTask", this::cancel);
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         return api.respondWith(visibleTasks(Caller.of(request)));
     }
 
     private HttpResponse cancel(String id, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var task =
                 visibleTasks(Caller.of(request)).stream()
                         .filter(candidate ->

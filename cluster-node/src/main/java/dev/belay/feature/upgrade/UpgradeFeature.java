@@ -38,12 +38,12 @@ public final class UpgradeFeature {
                         recordMinVersion);
         var tasks = new ArrayList<PeriodicTask>();
         tasks.add(new PeriodicTask("versions", "check node versions", upgrader::poll));
-        var qemuBuilds = node.hypervisor().map(ServerInspector::qemuBuilds).orElse(QemuBuilds.NONE);
+        var qemuBuilds = node.inspector().map(ServerInspector::qemuBuilds).orElse(QemuBuilds.NONE);
         InstalledVersions.detect()
-                .ifPresent(installed ->
+                .ifPresent(installations ->
                         tasks.add(
                                 OldVersionCleanup.task(
-                                        installed, node.journal()::version, qemuBuilds)));
+                                        installations, node.journal()::clusterVersion, qemuBuilds)));
         return new Feature(
                 api -> resources(api, upgrader, node.model().backupHistory()::clusterId), tasks);
     }

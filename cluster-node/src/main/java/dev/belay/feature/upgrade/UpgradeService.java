@@ -8,7 +8,7 @@ import java.util.concurrent.CompletionStage;
  * nodes may use.
  */
 public interface UpgradeService {
-    UpgradeStatus versions();
+    UpgradeStatus upgradeStatus();
 
     /**
      * Upgrades the cluster version immediately, if all nodes are up and support the new version.

@@ -21,18 +21,18 @@ record VersionResource(
 
     @Override
     public void register(RouteTable routes) {
-        routes.on("showVersions", this::show);
+        routes.on("showVersions", this::showVersions);
         routes.on("finishUpdate", this::finishUpgrade);
     }
 
-    private HttpResponse show(HttpRequest request) {
-        QueryParameters.of(request);
-        return api.respondWith(VersionView.of(upgradeService.versions(), clusterId.get()));
+    private HttpResponse showVersions(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return api.respondWith(VersionView.of(upgradeService.upgradeStatus(), clusterId.get()));
     }
 
     private HttpResponse finishUpgrade(HttpRequest request) {
-        QueryParameters.of(request);
-        var versions =
+        QueryParameters.parseAndValidate(request);
+        var upgradeStatus =
                 api.replyAwaiter()
                         .await(
                                 new ReplyAwaiter.RequestInfo(
@@ -43,6 +43,6 @@ record VersionResource(
                                 upgradeService.finishUpgrade(),
                                 ReplyAwaiter.asConflict(
                                         "Update and start these nodes first. GET /api/v1/cluster/version lists each node's version."));
-        return Responses.json(200, VersionView.of(versions, clusterId.get()));
+        return Responses.json(200, VersionView.of(upgradeStatus, clusterId.get()));
     }
 }

@@ -6,8 +6,8 @@ import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.cluster.version.NodeVersions;
 import dev.belay.cluster.version.VersionUpgradeTimer;
 import dev.belay.entity.Reply;
-import dev.belay.http.Handlers;
-import dev.belay.os.Failures;
+import dev.belay.http.HandlerGroup;
+import dev.belay.os.FutureFailures;
 import dev.belay.persistence.raft.RaftJournal;
 import java.time.Duration;
 import java.time.Instant;
@@ -67,7 +67,7 @@ final class VersionUpgrader implements UpgradeService {
     }
 
     void poll() {
-        int version = journal.version();
+        int version = journal.clusterVersion();
         if (version != recordedVersion) {
             recordMinVersion.accept(version);
             LOG.info("cluster version is {}", version);
@@ -80,9 +80,9 @@ final class VersionUpgrader implements UpgradeService {
         var builds = nodeVersions.builds();
         timer = timer.update(version, nodeVersions.nodeNames(), builds, monotonicNow());
         if (timer.isDue(monotonicNow(), effectiveDelay()) && journal.isLeader()) {
-            int target = VersionUpgradeTimer.targetVersion(builds.values());
-            LOG.info("all nodes support cluster version {}; upgrading", target);
-            var _ = Handlers.start(() -> upgradeTo(target));
+            int targetVersion = VersionUpgradeTimer.targetVersion(builds.values());
+            LOG.info("all nodes support cluster version {}; upgrading", targetVersion);
+            var _ = HandlerGroup.supplyAsync(() -> upgradeTo(targetVersion));
         }
     }
 
@@ -94,25 +94,25 @@ final class VersionUpgrader implements UpgradeService {
      * Upgrades the cluster version. Every node first records the target version on disk, so that an
      * older build refuses to start there.
      */
-    private Reply<UpgradeStatus> upgradeTo(int target) {
+    private Reply<UpgradeStatus> upgradeTo(int targetVersion) {
         try {
-            Handlers.await(Handlers.offload("remember-version", () -> recordOnAllNodes(target)));
+            HandlerGroup.await(HandlerGroup.runOnPlatformThread("remember-version", () -> recordOnAllNodes(targetVersion)));
             // Commit each intermediate version, because the cluster log accepts only increments of
             // one.
-            for (int next = Math.min(target, journal.version() + 1); next <= target; next++) {
-                Handlers.await(journal.upgradeVersion(next));
+            for (int next = Math.min(targetVersion, journal.clusterVersion() + 1); next <= targetVersion; next++) {
+                HandlerGroup.await(journal.upgradeVersion(next));
             }
-            return new Reply.Done<>(versions());
+            return new Reply.Done<>(upgradeStatus());
         } catch (RuntimeException e) {
-            LOG.warn("upgrade to cluster version {} failed: {}", target, e.toString());
-            return Reply.conflict(String.valueOf(Failures.unwrap(e).getMessage()));
+            LOG.warn("upgrade to cluster version {} failed: {}", targetVersion, e.toString());
+            return Reply.conflict(String.valueOf(FutureFailures.unwrap(e).getMessage()));
         }
     }
 
     private void recordOnAllNodes(int version) {
         recordMinVersion.accept(version);
         var unconfirmedNodes =
-                VersionAnnouncement.announce(nodeVersions.directory(), livenessPort, version);
+                VersionAnnouncement.announce(nodeVersions.nodeDirectory(), livenessPort, version);
         if (!unconfirmedNodes.isEmpty()) {
             throw new IllegalStateException(
                     "All nodes must record Belay %s as their minimum version, but %s did not confirm"
@@ -122,23 +122,23 @@ final class VersionUpgrader implements UpgradeService {
 
     @Override
     public CompletionStage<Reply<UpgradeStatus>> finishUpgrade() {
-        int version = journal.version();
+        int version = journal.clusterVersion();
         if (version == ClusterVersion.NEWEST) {
-            return CompletableFuture.completedFuture(new Reply.Done<>(versions()));
+            return CompletableFuture.completedFuture(new Reply.Done<>(upgradeStatus()));
         }
         var builds = nodeVersions.builds();
         var blockingNodes =
                 VersionUpgradeTimer.blockingNodes(version, nodeVersions.nodeNames(), builds);
         return blockingNodes.isEmpty()
-                ? Handlers.start(
+                ? HandlerGroup.supplyAsync(
                         () -> upgradeTo(VersionUpgradeTimer.targetVersion(builds.values())))
                 : CompletableFuture.completedFuture(
                         Reply.conflict(NodeVersions.describeBlockingNodes(blockingNodes, builds)));
     }
 
     @Override
-    public UpgradeStatus versions() {
-        int version = journal.version();
+    public UpgradeStatus upgradeStatus() {
+        int version = journal.clusterVersion();
         var builds = nodeVersions.builds();
         return new UpgradeStatus(
                 version,

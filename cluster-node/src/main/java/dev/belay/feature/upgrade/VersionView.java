@@ -35,7 +35,7 @@ record VersionView(
             return new Node(
                     node.name().value(),
                     node.build().map(BuildVersion::release).filter(release -> !release.isEmpty()),
-                    node.build().map(BuildVersion::supportedVersions).orElse(List.of()));
+                    node.build().map(BuildVersion::supportedClusterVersions).orElse(List.of()));
         }
     }
 

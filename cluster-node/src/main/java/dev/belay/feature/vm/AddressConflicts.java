@@ -22,9 +22,9 @@ public final class AddressConflicts {
     }
 
     private static Stream<String> addressWarnings(VmSpec spec, VmSpec otherSpec, Caller caller) {
-        return nics(spec)
+        return nicsToCheck(spec)
                 .flatMap(nic ->
-                        nics(otherSpec)
+                        nicsToCheck(otherSpec)
                                 .flatMap(otherNic -> describeSharedAddress(nic, otherNic))
                                 .map(conflict ->
                                         "Clients may reach the wrong VM: %s also uses %s. Assign a unique address."
@@ -56,7 +56,7 @@ public final class AddressConflicts {
      * Returns the VM's NICs, plus a copy of the first NIC. The copy carries the cloud-init address,
      * so that this address is checked too.
      */
-    private static Stream<NicSpec> nics(VmSpec spec) {
+    private static Stream<NicSpec> nicsToCheck(VmSpec spec) {
         return Stream.concat(
                 spec.nics().stream(),
                 spec.nics().stream()

@@ -33,25 +33,25 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
      * pins.
      */
     public void pin(String id, String directory) {
-        request(new BackupLocks.LockBackup(id, directory, false));
+        sendIfSupported(new BackupLocks.LockBackup(id, directory, false));
     }
 
     /** Releases a pin. Failures are ignored, because a leftover pin expires. */
     public void unpin(String id) {
         try {
-            request(new BackupLocks.UnlockBackup(id));
+            sendIfSupported(new BackupLocks.UnlockBackup(id));
         } catch (ProblemException _) {
             // The pin will expire.
         }
     }
 
-    private void request(BackupLocks.Input input) {
-        if (reader.version() < BackupLocks.MIN_CLUSTER_VERSION) {
+    private void sendIfSupported(BackupLocks.Input request) {
+        if (reader.clusterVersion() < BackupLocks.MIN_CLUSTER_VERSION) {
             return;
         }
         var reply =
-                replyAwaiter.awaitOrNotResponding(
-                        entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty()));
+                replyAwaiter.awaitOrThrowNotResponding(
+                        entities.request(Singletons.BACKUP_LOCKS, request, Optional.empty()));
         ReplyAwaiter.getOrThrow(
                 reply,
                 ReplyAwaiter.asConflict(
@@ -59,11 +59,11 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
     }
 
     /**
-     * Runs {@code commit}, which validates and stores the VMs. The VMs' source backups stay pinned
+     * Runs {@code storeVms}, which validates and stores the VMs. The VMs' source backups stay pinned
      * during the call.
      */
-    <T> T withPinned(List<VmSpec> specs, Supplier<T> commit) {
-        var work = commit;
+    <T> T withPinned(List<VmSpec> specs, Supplier<T> storeVms) {
+        var work = storeVms;
         for (var directory :
                 specs.stream()
                         .flatMap(spec -> BackupSources.candidateDirectories(spec).stream())
@@ -75,12 +75,12 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
         return work.get();
     }
 
-    private <T> T withPinned(String directory, Supplier<T> commit) {
+    private <T> T withPinned(String directory, Supplier<T> storeVms) {
         var id = UUID.randomUUID().toString();
         boolean isOutcomeUnknown = false;
         try {
             pin(id, directory);
-            return commit.get();
+            return storeVms.get();
         } catch (RuntimeException | Error e) {
             isOutcomeUnknown = VmCreationHandler.isOutcomeUnknown(e);
             throw e;

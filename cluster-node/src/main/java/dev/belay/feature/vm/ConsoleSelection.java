@@ -19,12 +19,12 @@ final class ConsoleSelection {
      * recently started instance. A standby instance is newer than the primary's, but its log may
      * still be empty.
      */
-    static Optional<Console> newest(
-            Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primary) {
+    static Optional<Console> select(
+            Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primaryServer) {
         return logsByServer.entrySet().stream()
                 .max(
                         Comparator.comparing((Map.Entry<ServerName, ConsoleLog> log) ->
-                                        primary.filter(log.getKey()::equals).isPresent())
+                                        primaryServer.filter(log.getKey()::equals).isPresent())
                                 .thenComparing(log -> log.getValue().epoch().value()))
                 .map(log -> new Console(log.getKey(), log.getValue().text()));
     }

@@ -115,7 +115,7 @@ public record DiskFileView(
      */
     private static boolean isOwnedBy(Present present, DiskFile file) {
         var history = present.vm().diskHistory();
-        return file.firstEpoch().map(history::owns).orElse(!file.movedAside() && history.hasRun());
+        return file.firstEpoch().map(history::ownsDisksOfEpoch).orElse(!file.movedAside() && history.hasRun());
     }
 
     /**
@@ -153,7 +153,7 @@ public record DiskFileView(
 
     static boolean containsFile(OrphanedDisks orphans, DiskFile file) {
         return orphans.disks().stream().anyMatch(disk -> disk.name().equals(file.disk()))
-                && file.firstEpoch().filter(orphans::includes).isPresent();
+                && file.firstEpoch().filter(orphans::includesEpoch).isPresent();
     }
 
     private static DiskFileView view(

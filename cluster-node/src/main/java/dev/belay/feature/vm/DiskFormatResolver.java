@@ -33,7 +33,7 @@ final class DiskFormatResolver {
                             : disk);
         }
         if (!errors.isEmpty()) {
-            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+            throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, errors);
         }
         return spec.withDisks(disks);
     }
@@ -62,7 +62,7 @@ final class DiskFormatResolver {
             return formatsByServer.firstEntry().getValue();
         }
         return disk.path()
-                .flatMap(ImageNames::format)
+                .flatMap(ImageNames::inferFormat)
                 .orElseGet(() -> {
                     errors.add(
                             new FieldError(

@@ -4,10 +4,10 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.EntityRequests;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.entity.Reply;
-import dev.belay.http.Handlers;
-import dev.belay.model.RunRight;
+import dev.belay.http.HandlerGroup;
+import dev.belay.model.ReplicaId;
 import java.time.Duration;
 import java.time.Instant;
 
@@ -26,21 +26,21 @@ public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
      * recording fails, the job keeps running, but a change to the VM may abort it. The job then
      * reports an error.
      *
-     * @param runRight identifies the VM instance on which the job runs
+     * @param replicaId identifies the VM instance on which the job runs
      */
-    public <T> Reply<T> recordIfStarted(Reply<T> startReply, DiskJob.Kind kind, RunRight runRight) {
+    public <T> Reply<T> recordIfStarted(Reply<T> startReply, DiskJob.Kind kind, ReplicaId replicaId) {
         if (!(startReply instanceof Reply.Done)
-                || reader.versionRefusal(MIN_CLUSTER_VERSION).isPresent()) {
+                || reader.errorIfVersionBelow(MIN_CLUSTER_VERSION).isPresent()) {
             return startReply;
         }
         var now = Instant.now();
-        var request = new VmInput.HoldDisks(new DiskJob(kind, runRight, now));
+        var request = new VmInput.BeginDiskJob(new DiskJob(kind, replicaId, now));
         try {
-            Handlers.await(
+            HandlerGroup.await(
                     entities.request(
-                            runRight.vm(),
+                            replicaId.vm(),
                             request,
-                            new RequestAudited(now, "Belay", "", "", "HoldDisks")),
+                            new AuditRecord(now, "Belay", "", "", "HoldDisks")),
                     RECORD_TIMEOUT);
         } catch (RuntimeException _) {
             // The job continues without being recorded.

@@ -3,7 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.ProblemException;
 import dev.belay.http.ReplyAwaiter;
 import dev.belay.model.ServerName;
@@ -27,10 +27,10 @@ record DiskPreflight(VmCreationHandler creationHandler) {
      * Returns each server's storage status, or fails if a backup is running. A resize or revert
      * would abort the backup, and the backup might prune data that a revert needs.
      */
-    Map<ServerName, ServerQueryHandler.StorageStatusResponse> requireIdle(VmName vm) {
+    Map<ServerName, ServerQueryHandler.StorageStatusResponse> requireNoDiskJob(VmName vm) {
         creationHandler
                 .reader()
-                .versionRefusal(MIN_CLUSTER_VERSION)
+                .errorIfVersionBelow(MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw conflict(reason, "Finish the update first, or stop the VM.");
                 });
@@ -64,9 +64,9 @@ record DiskPreflight(VmCreationHandler creationHandler) {
     /** Checks that each server with an up-to-date copy can hold the larger disks. */
     void checkResize(Vm vm, VmSpec resizedSpec) {
         var pendingReports =
-                Handlers.start(() -> creationHandler.queries().checkEligibility(resizedSpec));
-        requireIdle(resizedSpec.name());
-        var reports = Handlers.await(pendingReports);
+                HandlerGroup.supplyAsync(() -> creationHandler.queries().checkEligibility(resizedSpec));
+        requireNoDiskJob(resizedSpec.name());
+        var reports = HandlerGroup.await(pendingReports);
         for (var server : vm.upToDateServers()) {
             var problems =
                     Optional.ofNullable(reports.get(server))
@@ -85,13 +85,13 @@ record DiskPreflight(VmCreationHandler creationHandler) {
      * Checks that the restored disks fit alongside the old disks, and that some server can start
      * the reverted VM.
      */
-    void checkRevert(VmState.Present vm, VmSpec revertedSpec, long restoredBytes) {
+    void checkRevert(VmState.Present state, VmSpec revertedSpec, long restoredBytes) {
         var pendingReports =
-                Handlers.start(() -> creationHandler.queries().checkEligibility(revertedSpec));
-        var statuses = requireIdle(revertedSpec.name());
-        var reports = Handlers.await(pendingReports);
+                HandlerGroup.supplyAsync(() -> creationHandler.queries().checkEligibility(revertedSpec));
+        var statuses = requireNoDiskJob(revertedSpec.name());
+        var reports = HandlerGroup.await(pendingReports);
         statuses.forEach((server, status) -> {
-            if (vm.vm().upToDateServers().contains(server)
+            if (state.vm().upToDateServers().contains(server)
                     && status.freeBytes()
                             .filter(freeBytes -> freeBytes < restoredBytes)
                             .isPresent()) {
@@ -107,7 +107,7 @@ record DiskPreflight(VmCreationHandler creationHandler) {
                     Optional.ofNullable(reports.get(server.name()))
                             .map(report -> report.problems().stream().findFirst())
                             .orElse(Optional.of("not responding"))
-                            .or(() -> ServerEligibility.restartObstacle(vm, server));
+                            .or(() -> ServerEligibility.restartObstacle(state, server));
             if (obstacle.isEmpty()) {
                 return;
             }

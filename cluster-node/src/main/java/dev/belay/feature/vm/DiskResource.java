@@ -6,7 +6,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -51,27 +51,27 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var caller = Caller.of(request);
-        var files = queryFiles();
-        var states = lookUpStates(files);
+        var filesByServer = queryFiles();
+        var vmStates = lookUpVmStates(filesByServer);
         return Responses.json(
                 200,
                 new DiskListView(
-                        views(files, states).stream()
+                        toSortedViews(filesByServer, vmStates).stream()
                                 .filter(file -> caller.canAccess(file.vm()))
                                 .toList(),
-                        unresponsiveServers(files)));
+                        unresponsiveServers(filesByServer)));
     }
 
     /** Removes the file identified by the {@code server} and {@code path} query parameters. */
     HttpResponse remove(HttpRequest request) {
-        var query = QueryParameters.of(request, "server", "path");
+        var query = QueryParameters.parseAndValidate(request, "server", "path");
         var server = requiredParameter(query, "server");
         var path = requiredParameter(query, "path");
-        var files = queryFiles();
+        var filesByServer = queryFiles();
         var file =
-                files.entrySet().stream()
+                filesByServer.entrySet().stream()
                         .filter(entry -> entry.getKey().value().equals(server))
                         .flatMap(entry -> entry.getValue().stream())
                         .filter(candidate -> candidate.path().equals(path))
@@ -81,14 +81,14 @@ public record DiskResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse remove(ServerName server, DiskFile file) {
-        var state = awaitCurrentState(startLookup(file.vm()));
-        var view = view(server, file, state);
+        var state = awaitCurrentVmState(startLookup(file.vm()));
+        var view = toView(server, file, state);
         if (!view.removable()) {
-            throw refusal(view.explanation());
+            throw removalRefusedError(view.explanation());
         }
         var error = new VmQueries(api).removeDiskFile(server, file);
         error.ifPresent(reason -> {
-            throw refusal(reason);
+            throw removalRefusedError(reason);
         });
         return Responses.json(200, view);
     }
@@ -97,7 +97,7 @@ public record DiskResource(ApiContext api) implements Resource {
         return new VmQueries(api).diskFiles();
     }
 
-    private DiskFileView view(ServerName server, DiskFile file, Optional<VmState> state) {
+    private DiskFileView toView(ServerName server, DiskFile file, Optional<VmState> state) {
         return api.reader().vms().stream()
                 .map(VmState.Present::vm)
                 .filter(vm -> inheritsFile(vm.diskHistory(), file))
@@ -114,16 +114,16 @@ public record DiskResource(ApiContext api) implements Resource {
                 .isPresent();
     }
 
-    private List<DiskFileView> views(
-            Map<ServerName, List<DiskFile>> files, Map<VmName, Optional<VmState>> states) {
-        return files.entrySet().stream()
+    private List<DiskFileView> toSortedViews(
+            Map<ServerName, List<DiskFile>> filesByServer, Map<VmName, Optional<VmState>> vmStates) {
+        return filesByServer.entrySet().stream()
                 .flatMap(entry ->
                         entry.getValue().stream()
                                 .map(file ->
-                                        view(
+                                        toView(
                                                 entry.getKey(),
                                                 file,
-                                                states.getOrDefault(file.vm(), Optional.empty()))))
+                                                vmStates.getOrDefault(file.vm(), Optional.empty()))))
                 .sorted(
                         Comparator.comparing((DiskFileView view) -> view.vm().value())
                                 .thenComparing(DiskFileView::disk)
@@ -132,39 +132,39 @@ public record DiskResource(ApiContext api) implements Resource {
                 .toList();
     }
 
-    private List<ServerName> unresponsiveServers(Map<ServerName, List<DiskFile>> files) {
+    private List<ServerName> unresponsiveServers(Map<ServerName, List<DiskFile>> filesByServer) {
         return api.reader().nodes().stream()
                 .filter(node -> node.role().equals("server"))
                 .map(NodeInfo::name)
-                .filter(name -> !files.containsKey(name))
+                .filter(name -> !filesByServer.containsKey(name))
                 .toList();
     }
 
-    private Map<VmName, Optional<VmState>> lookUpStates(Map<ServerName, List<DiskFile>> files) {
+    private Map<VmName, Optional<VmState>> lookUpVmStates(Map<ServerName, List<DiskFile>> filesByServer) {
         var lookups = new HashMap<VmName, CompletionStage<EntityRequests.VmLookup>>();
-        files.values().stream()
+        filesByServer.values().stream()
                 .flatMap(List::stream)
                 .map(DiskFile::vm)
                 .distinct()
                 .forEach(vm -> lookups.put(vm, startLookup(vm)));
-        var states = new HashMap<VmName, Optional<VmState>>();
-        lookups.forEach((vm, pendingLookup) -> states.put(vm, awaitCurrentState(pendingLookup)));
-        return states;
+        var vmStates = new HashMap<VmName, Optional<VmState>>();
+        lookups.forEach((vm, pendingLookup) -> vmStates.put(vm, awaitCurrentVmState(pendingLookup)));
+        return vmStates;
     }
 
     private CompletionStage<EntityRequests.VmLookup> startLookup(VmName vm) {
-        return Handlers.withTimeout(api.entities().lookUp(vm), api.limits().requestTimeout());
+        return HandlerGroup.withTimeout(api.entities().lookUp(vm), api.limits().requestTimeout());
     }
 
     /**
      * Returns the VM's state, or empty if the lookup failed or may be stale. A stale state could
      * allow the removal of a file that the VM needs.
      */
-    private Optional<VmState> awaitCurrentState(
+    private Optional<VmState> awaitCurrentVmState(
             CompletionStage<EntityRequests.VmLookup> pendingLookup) {
         try {
-            var lookup = Handlers.await(pendingLookup);
-            return lookup.current() ? Optional.of(lookup.state()) : Optional.empty();
+            var lookup = HandlerGroup.await(pendingLookup);
+            return lookup.upToDate() ? Optional.of(lookup.state()) : Optional.empty();
         } catch (RuntimeException _) {
             return Optional.empty();
         }
@@ -189,7 +189,7 @@ public record DiskResource(ApiContext api) implements Resource {
                 LIST_DISKS_HINT);
     }
 
-    private static ProblemException refusal(String reason) {
+    private static ProblemException removalRefusedError(String reason) {
         return ProblemException.conflict(
                 ReplyAwaiter.asSentence(reason) + " Nothing was removed.", LIST_DISKS_HINT);
     }

@@ -33,25 +33,25 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
 
     static DiskReuse of(QueryParameters query) {
         var sourceVm = query.text(SOURCE_VM_PARAMETER).map(VmResource::parseName);
-        var text = query.text(DISKS_PARAMETER).orElse(sourceVm.isPresent() ? "kept" : "new");
-        var epochMatcher = EPOCH_PATTERN.matcher(text);
+        var disksOption = query.text(DISKS_PARAMETER).orElse(sourceVm.isPresent() ? "kept" : "new");
+        var epochMatcher = EPOCH_PATTERN.matcher(disksOption);
         if (epochMatcher.matches()) {
             return new DiskReuse(
                     true, Optional.of(new Epoch(Long.parseLong(epochMatcher.group(1)))), sourceVm);
         }
-        if (text.equals("new") && sourceVm.isPresent()) {
+        if (disksOption.equals("new") && sourceVm.isPresent()) {
             throw ProblemException.invalidParameter(
                     "Parameter of=%s requires disks=kept and cannot be combined with disks=new. Nothing was changed."
                             .formatted(sourceVm.get()),
                     "Remove one of the two parameters.");
         }
-        return switch (text) {
+        return switch (disksOption) {
             case "new" -> new DiskReuse(false, Optional.empty(), Optional.empty());
             case "kept" -> new DiskReuse(true, Optional.empty(), sourceVm);
             default ->
                     throw ProblemException.invalidParameter(
                             "Parameter 'disks' must be new, kept, or the last epoch of a deleted VM (such as e7), not '%s'. Nothing was changed."
-                                    .formatted(QueryParameters.toDisplayText(text)),
+                                    .formatted(QueryParameters.toDisplayText(disksOption)),
                             "Use disks=kept to reuse the mirrored disks of the previous VM with this name.");
         };
     }
@@ -76,7 +76,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
                 .orElse(specs);
     }
 
-    VmInput.Request createCommand(VmSpec spec, boolean start, VmInput.AvailableDisks available) {
+    VmInput.Request toCreateRequest(VmSpec spec, boolean start, VmInput.AvailableDisks available) {
         return new VmInput.CreateWithDisks(spec, start, lastEpoch, available);
     }
 
@@ -97,16 +97,16 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     /**
      * Returns the deleted VM's disks, except for those whose files are known to have been removed.
      *
-     * @param files the disk files of each server that responded
+     * @param filesByServer the disk files of each server that responded
      */
     static VmInput.AvailableDisks findAvailable(
-            VmName vm, VmState state, Map<ServerName, List<DiskFile>> files) {
+            VmName vm, VmState state, Map<ServerName, List<DiskFile>> filesByServer) {
         return switch (state) {
             case VmState.Absent absent ->
                     new VmInput.AvailableDisks(
                             vm,
                             absent.orphanedDisks().stream()
-                                    .filter(orphans -> mayStillExist(vm, orphans, files))
+                                    .filter(orphans -> mayStillExist(vm, orphans, filesByServer))
                                     .toList());
             case VmState.Present _ ->
                     throw ProblemException.conflict(
@@ -121,9 +121,9 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
      * up-to-date copy did not respond, its files are assumed to exist.
      */
     private static boolean mayStillExist(
-            VmName vm, OrphanedDisks orphans, Map<ServerName, List<DiskFile>> files) {
-        return !files.keySet().containsAll(orphans.upToDateServers())
-                || files.values().stream()
+            VmName vm, OrphanedDisks orphans, Map<ServerName, List<DiskFile>> filesByServer) {
+        return !filesByServer.keySet().containsAll(orphans.upToDateServers())
+                || filesByServer.values().stream()
                         .flatMap(List::stream)
                         .filter(file -> file.vm().equals(vm))
                         .anyMatch(file -> DiskFileView.containsFile(orphans, file));
@@ -133,12 +133,12 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
      * Returns a warning if a new VM does not reuse the disks of an earlier VM with the same name.
      */
     static Optional<String> unusedDisksWarning(
-            VmState state, Map<ServerName, List<DiskFile>> files) {
+            VmState state, Map<ServerName, List<DiskFile>> filesByServer) {
         return state instanceof VmState.Present present
                         && !present.spec().mirroredDiskIndexes().isEmpty()
                 ? present.vm().diskHistory().orphanedDisks().stream()
                         .filter(orphans -> !orphans.detached())
-                        .filter(orphans -> mayStillExist(present.name(), orphans, files))
+                        .filter(orphans -> mayStillExist(present.name(), orphans, filesByServer))
                         .findFirst()
                         .filter(_ -> present.vm().diskHistory().inheritedEpochs().isEmpty())
                         .map(orphans -> unusedDisksWarning(present.spec(), orphans))

@@ -45,14 +45,14 @@ final class DroppedImageCheck {
                 .filter(diskSet -> !diskSet.upToDateServers().isEmpty())
                 .flatMap(diskSet -> diskSet.disks().stream())
                 .anyMatch(oldDisk ->
-                        desiredSpec.disks().stream().anyMatch(disk -> dropsImage(oldDisk, disk)));
+                        desiredSpec.disks().stream().anyMatch(newDisk -> dropsImage(oldDisk, newDisk)));
     }
 
-    private static boolean dropsImage(DiskSpec oldDisk, DiskSpec disk) {
-        return disk.kind() == DiskKind.MIRRORED
-                && disk.name().equals(oldDisk.name())
+    private static boolean dropsImage(DiskSpec oldDisk, DiskSpec newDisk) {
+        return newDisk.kind() == DiskKind.MIRRORED
+                && newDisk.name().equals(oldDisk.name())
                 && oldDisk.path().isPresent()
-                && disk.path().isEmpty();
+                && newDisk.path().isEmpty();
     }
 
     /**
@@ -68,34 +68,34 @@ final class DroppedImageCheck {
         for (var diskSet : existingDisks) {
             for (var oldDisk : diskSet.disks()) {
                 desiredSpec.disks().stream()
-                        .filter(disk ->
-                                !diskSet.upToDateServers().isEmpty() && dropsImage(oldDisk, disk))
-                        .forEach(disk -> refuseShrinking(disk, vm, diskSet, files));
+                        .filter(newDisk ->
+                                !diskSet.upToDateServers().isEmpty() && dropsImage(oldDisk, newDisk))
+                        .forEach(newDisk -> refuseShrinking(newDisk, vm, diskSet, files));
             }
         }
     }
 
     private static void refuseShrinking(
-            DiskSpec disk,
+            DiskSpec newDisk,
             VmName vm,
             OrphanedDisks diskSet,
             Map<ServerName, List<DiskFile>> files) {
         int actualSizeMiB =
                 diskSet.upToDateServers().stream()
                         .flatMap(server -> files.getOrDefault(server, List.of()).stream())
-                        .filter(file -> file.vm().equals(vm) && file.disk().equals(disk.name()))
+                        .filter(file -> file.vm().equals(vm) && file.disk().equals(newDisk.name()))
                         .filter(file -> DiskFileView.containsFile(diskSet, file))
                         .mapToInt(DiskFile::sizeMiB)
                         .max()
                         .orElseThrow(() ->
                                 refusal(
                                         "Cannot determine the size of disk '%s': no server with an up-to-date copy has reported it."
-                                                .formatted(disk.name()),
+                                                .formatted(newDisk.name()),
                                         "Keep the image in the specification, or try again once the disk appears in 'belay vm disks'."));
-        if (disk.sizeMiB() < actualSizeMiB) {
+        if (newDisk.sizeMiB() < actualSizeMiB) {
             throw refusal(
                     "Disk '%s' is %d MiB and cannot be shrunk because it contains data."
-                            .formatted(disk.name(), actualSizeMiB),
+                            .formatted(newDisk.name(), actualSizeMiB),
                     "Replace the image with sizeMiB: %d or more.".formatted(actualSizeMiB));
         }
     }

@@ -45,7 +45,7 @@ public record FailoverView(
 
     /** Returns the VM's completed failovers, oldest first, followed by any failover in progress. */
     static List<FailoverView> listFor(Vm vm) {
-        return Stream.concat(vm.reports().stream(), vm.failover().stream())
+        return Stream.concat(vm.failoverReports().stream(), vm.failover().stream())
                 .map(FailoverView::of)
                 .toList();
     }

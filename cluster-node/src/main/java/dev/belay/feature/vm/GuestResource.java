@@ -9,7 +9,7 @@ import dev.belay.http.ReplyAwaiter;
 import dev.belay.http.Resource;
 import dev.belay.http.RouteTable;
 import dev.belay.replica.GuestEndpoint;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import org.apache.pekko.NotUsed;
 import org.apache.pekko.http.javadsl.model.AttributeKeys;
 import org.apache.pekko.http.javadsl.model.ContentTypes;
@@ -35,23 +35,23 @@ record GuestResource(ApiContext api) implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("talkToScreen", this::screen);
-        routes.onNamed("talkToConsole", this::console);
-        routes.onNamed("takeScreenshot", this::screenshot);
-        routes.onNamed("showAddresses", this::addresses);
+        routes.onWithPathParameter("talkToScreen", this::openScreen);
+        routes.onWithPathParameter("talkToConsole", this::openConsole);
+        routes.onWithPathParameter("takeScreenshot", this::takeScreenshot);
+        routes.onWithPathParameter("showAddresses", this::showAddresses);
     }
 
-    private HttpResponse screen(String vm, HttpRequest request) {
+    private HttpResponse openScreen(String vm, HttpRequest request) {
         return openWebSocket(vm, GuestEndpoint.SCREEN, request);
     }
 
-    private HttpResponse console(String vm, HttpRequest request) {
+    private HttpResponse openConsole(String vm, HttpRequest request) {
         return openWebSocket(vm, GuestEndpoint.CONSOLE, request);
     }
 
-    private HttpResponse screenshot(String vm, HttpRequest request) {
-        QueryParameters.of(request);
-        var streams = open(vm, GuestEndpoint.PICTURE);
+    private HttpResponse takeScreenshot(String vm, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var streams = openGuestStreams(vm, GuestEndpoint.PICTURE);
         return HttpResponse.create()
                 .addHeader(RawHeader.create("Cache-Control", "no-store"))
                 .withEntity(
@@ -59,9 +59,9 @@ record GuestResource(ApiContext api) implements Resource {
                                 MediaTypes.IMAGE_PNG.toContentType(), streams.readOnlySource()));
     }
 
-    private HttpResponse addresses(String vm, HttpRequest request) {
-        QueryParameters.of(request);
-        var streams = open(vm, GuestEndpoint.ADDRESSES);
+    private HttpResponse showAddresses(String vm, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var streams = openGuestStreams(vm, GuestEndpoint.ADDRESSES);
         return HttpResponse.create()
                 .withEntity(
                         HttpEntities.createChunked(
@@ -69,15 +69,15 @@ record GuestResource(ApiContext api) implements Resource {
     }
 
     private HttpResponse openWebSocket(String vm, GuestEndpoint endpoint, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var upgrade = request.getAttribute(AttributeKeys.webSocketUpgrade);
-        var streams = open(vm, endpoint);
+        var streams = openGuestStreams(vm, endpoint);
         return upgrade.map(handshake -> acceptUpgrade(handshake, streams, request))
-                .orElseThrow(() -> upgradeRequired(endpoint));
+                .orElseThrow(() -> upgradeRequiredError(endpoint));
     }
 
     private static HttpResponse acceptUpgrade(
-            WebSocketUpgrade upgrade, GuestStreams streams, HttpRequest request) {
+            WebSocketUpgrade upgrade, RemoteStreams streams, HttpRequest request) {
         var input =
                 Flow.of(Message.class).flatMapConcat(GuestResource::toBytes).to(streams.toGuest());
         var output =
@@ -109,10 +109,10 @@ record GuestResource(ApiContext api) implements Resource {
                         .mapMaterializedValue(_ -> NotUsed.getInstance());
     }
 
-    private GuestStreams open(String name, GuestEndpoint endpoint) {
+    private RemoteStreams openGuestStreams(String name, GuestEndpoint endpoint) {
         var vm = VmResource.parseName(name);
-        var state = VmResource.find(api, vm);
-        var reply = api.replyAwaiter().awaitWithTimeout(new VmQueries(api).open(state, endpoint));
+        var state = VmResource.requireVm(api, vm);
+        var reply = api.replyAwaiter().awaitWithTimeout(new VmQueries(api).openGuestStreams(state, endpoint));
         return ReplyAwaiter.getOrThrow(
                 reply,
                 ReplyAwaiter.asConflict(
@@ -120,7 +120,7 @@ record GuestResource(ApiContext api) implements Resource {
                                 .formatted(vm, vm)));
     }
 
-    private static ProblemException upgradeRequired(GuestEndpoint endpoint) {
+    private static ProblemException upgradeRequiredError(GuestEndpoint endpoint) {
         return new ProblemException(
                 Code.UPGRADE_REQUIRED,
                 "The guest's %s requires a WebSocket connection.".formatted(endpoint.displayName()),

@@ -34,20 +34,20 @@ record HardwareResolver(ClusterReader reader) {
      * hardware that older nodes support.
      */
     VmSpec forNewVm(VmSpec spec) {
-        var generated =
-                generateAutomaticValues(spec, Hardware.LEGACY.withCpu(commonCpuLevel(spec)));
+        var automaticValues =
+                generateAutomaticValues(spec, Hardware.UNSPECIFIED.withCpu(commonCpuLevel(spec)));
         boolean isWindows = spec.guestOs() == GuestOs.WINDOWS;
         boolean needsTpm =
                 isWindows
                         && spec.firmware() != Firmware.BIOS
                         && spec.disks().size() < SpecReader.MAX_DISKS;
         var defaults =
-                reader.version() < HARDWARE_MIN_CLUSTER_VERSION
-                        ? Hardware.LEGACY
-                        : generated
+                reader.clusterVersion() < HARDWARE_MIN_CLUSTER_VERSION
+                        ? Hardware.UNSPECIFIED
+                        : automaticValues
                                 .withRng(Optional.of(true))
                                 .withTpm(Optional.of(needsTpm))
-                                .withGenerationId(generated.generationId().filter(_ -> isWindows));
+                                .withGenerationId(automaticValues.generationId().filter(_ -> isWindows));
         // A generation ID in the request comes from a backup or another VM. It must not be reused,
         // so a new ID is generated.
         var requested =
@@ -57,7 +57,7 @@ record HardwareResolver(ClusterReader reader) {
                                         .generationId()
                                         .map(id -> id.equals(Hardware.NONE) ? id : Hardware.AUTO));
         return applyAndValidate(
-                spec, requested.resolve(defaults, generated), VmSpec.of(spec.name(), 0));
+                spec, requested.resolve(defaults, automaticValues), VmSpec.of(spec.name(), 0));
     }
 
     /**
@@ -65,11 +65,11 @@ record HardwareResolver(ClusterReader reader) {
      * from {@code vm show} or a backup.
      */
     VmSpec forCopy(VmSpec spec) {
-        return BootOrder.withoutDetached(spec)
+        return BootOrder.withoutDetachedDevices(spec)
                 .withHardware(
                         spec.hardware()
-                                .withFlags(commonCpuFlags(spec).restorableFlags())
-                                .withoutDefaults());
+                                .withCpuFlagsAndDependencies(commonCpuFlags(spec).restorableFlags())
+                                .toExplicitRequest());
     }
 
     VmSpec forChange(VmSpec desiredSpec, VmSpec currentSpec) {
@@ -83,7 +83,7 @@ record HardwareResolver(ClusterReader reader) {
                 currentSpec);
     }
 
-    static VmSpec withDevicesOf(VmSpec desiredSpec, VmSpec currentSpec) {
+    static VmSpec withDeviceIdentitiesOf(VmSpec desiredSpec, VmSpec currentSpec) {
         return DeviceIdentity.resolve(
                 desiredSpec,
                 currentSpec,
@@ -93,7 +93,7 @@ record HardwareResolver(ClusterReader reader) {
     static VmSpec requireValidDevices(VmSpec spec, VmSpec currentSpec) {
         var errors = DeviceIdentity.validate(spec, currentSpec);
         if (!errors.isEmpty()) {
-            throw RequestBody.invalid(Problem.Code.INVALID_SPEC, errors);
+            throw RequestBody.invalidFieldsError(Problem.Code.INVALID_SPEC, errors);
         }
         return spec;
     }
@@ -108,7 +108,7 @@ record HardwareResolver(ClusterReader reader) {
                 && spec.hardware().flags().isEmpty()) {
             return;
         }
-        reader.versionRefusal(SLOTS_MIN_CLUSTER_VERSION)
+        reader.errorIfVersionBelow(SLOTS_MIN_CLUSTER_VERSION)
                 .ifPresent(reason -> {
                     throw ProblemException.conflict(
                             "Cannot store the VM's device slots, boot order or CPU flags yet: %s.%s"
@@ -124,7 +124,7 @@ record HardwareResolver(ClusterReader reader) {
     private static VmSpec applyAndValidate(
             VmSpec desiredSpec, Hardware hardware, VmSpec currentSpec) {
         return requireValidDevices(
-                withDevicesOf(desiredSpec.withResolvedHardware(hardware), currentSpec),
+                withDeviceIdentitiesOf(desiredSpec.withResolvedHardware(hardware), currentSpec),
                 currentSpec);
     }
 
@@ -133,18 +133,18 @@ record HardwareResolver(ClusterReader reader) {
      * comes from {@code base} if the request omits it.
      */
     private Hardware generateAutomaticValues(VmSpec spec, Hardware base) {
-        var generated =
-                Hardware.LEGACY
+        var automaticValues =
+                Hardware.UNSPECIFIED
                         .withCpu(commonCpuLevel(spec))
                         .withUuid(Optional.of(UUID.randomUUID().toString()))
                         .withGenerationId(Optional.of(UUID.randomUUID().toString()));
-        return generated.withFlags(
-                commonCpuFlags(spec.withHardware(spec.hardware().resolve(base, generated)))
+        return automaticValues.withCpuFlagsAndDependencies(
+                commonCpuFlags(spec.withHardware(spec.hardware().resolve(base, automaticValues)))
                         .automaticFlags());
     }
 
     private Optional<String> commonCpuLevel(VmSpec spec) {
-        return CpuIdentity.commonLevel(qemuInfoOfAllowedServers(spec)).map(CpuLevel::text);
+        return CpuIdentity.commonLevel(qemuInfoOfAllowedServers(spec)).map(CpuLevel::specName);
     }
 
     private List<Optional<QemuInfo>> qemuInfoOfAllowedServers(VmSpec spec) {

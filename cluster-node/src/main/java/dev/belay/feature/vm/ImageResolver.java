@@ -56,7 +56,7 @@ record ImageResolver(Images images) {
                             errors));
         }
         if (!errors.isEmpty()) {
-            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+            throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, errors);
         }
         return desiredSpec.withDisks(disks).withCdroms(drives);
     }

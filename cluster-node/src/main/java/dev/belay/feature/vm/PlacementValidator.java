@@ -31,7 +31,7 @@ record PlacementValidator(ClusterReader reader) {
      * Rejects a placement that refers to unknown servers, so that a VM never waits because of a
      * typo. A new server must be added to the cluster's configuration first.
      */
-    void refuseUnknownServers(VmSpec spec) {
+    void rejectUnknownServers(VmSpec spec) {
         var knownServers =
                 reader.nodes().stream()
                         .filter(node -> node.role().equals("server"))
@@ -43,13 +43,13 @@ record PlacementValidator(ClusterReader reader) {
         errors.addAll(unknownServerErrors("prefer", placement.prefer(), knownServers));
         errors.addAll(unknownServerErrors("avoid", placement.avoid(), knownServers));
         if (!errors.isEmpty()) {
-            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+            throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, errors);
         }
     }
 
     private static List<FieldError> unknownServerErrors(
             String field, List<ServerName> requestedServers, List<ServerName> knownServers) {
-        var servers = knownServers.stream().map(ServerName::value).sorted().toList();
+        var knownNames = knownServers.stream().map(ServerName::value).sorted().toList();
         return IntStream.range(0, requestedServers.size())
                 .filter(i -> !knownServers.contains(requestedServers.get(i)))
                 .mapToObj(i ->
@@ -57,20 +57,20 @@ record PlacementValidator(ClusterReader reader) {
                                 "placement.%s[%d]".formatted(field, i),
                                 "expected one of the cluster's servers (%s), but got '%s'"
                                         .formatted(
-                                                String.join(", ", servers),
+                                                String.join(", ", knownNames),
                                                 requestedServers.get(i))))
                 .toList();
     }
 
     /** Throws if none of the servers that sent a report can run the VM. */
     void requireEligibleServer(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
-        var obstaclesByServer = obstacles(spec, reports);
+        var problemsByServer = findProblems(spec, reports);
         // If no server responded, no obstacle is known, and the VM waits for a server to come up.
-        if (obstaclesByServer.isEmpty()
-                || obstaclesByServer.values().stream().anyMatch(List::isEmpty)) {
+        if (problemsByServer.isEmpty()
+                || problemsByServer.values().stream().anyMatch(List::isEmpty)) {
             return;
         }
-        var explanation = String.join(" ", groupByMessage(obstaclesByServer));
+        var explanation = String.join(" ", formatGroupedByMessage(problemsByServer));
         throw new ProblemException(
                 new Problem(
                         Code.NO_SERVER_FITS,
@@ -82,7 +82,7 @@ record PlacementValidator(ClusterReader reader) {
                                                 : "reachable server in placement.only",
                                         explanation),
                         "Change the specification, or fix these problems on at least one server.",
-                        Map.of("servers", obstaclesByServer)));
+                        Map.of("servers", problemsByServer)));
     }
 
     /**
@@ -98,11 +98,11 @@ record PlacementValidator(ClusterReader reader) {
                 warningsByServer.put(server.value(), report.warnings());
             }
         });
-        return groupByMessage(warningsByServer);
+        return formatGroupedByMessage(warningsByServer);
     }
 
     /** Formats the messages, combining servers whose messages are identical. */
-    private static List<String> groupByMessage(Map<String, List<String>> messagesByServer) {
+    private static List<String> formatGroupedByMessage(Map<String, List<String>> messagesByServer) {
         var serversByMessages = new LinkedHashMap<List<String>, List<String>>();
         messagesByServer.forEach((server, messages) ->
                 serversByMessages.computeIfAbsent(messages, _ -> new ArrayList<>()).add(server));
@@ -116,20 +116,20 @@ record PlacementValidator(ClusterReader reader) {
                 .toList();
     }
 
-    private TreeMap<String, List<String>> obstacles(
+    private TreeMap<String, List<String>> findProblems(
             VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var view = reader.view();
-        var obstacles = new TreeMap<String, List<String>>();
+        var problemsByServer = new TreeMap<String, List<String>>();
         reports.forEach((server, report) -> {
             if (spec.placement().allows(server)) {
                 var problems = new ArrayList<>(report.problems());
                 view.server(server)
                         .flatMap(serverView -> memoryShortfall(spec, serverView))
                         .ifPresent(problems::add);
-                obstacles.put(server.value(), List.copyOf(problems));
+                problemsByServer.put(server.value(), List.copyOf(problems));
             }
         });
-        return obstacles;
+        return problemsByServer;
     }
 
     private static Optional<String> memoryShortfall(VmSpec spec, ServerView server) {

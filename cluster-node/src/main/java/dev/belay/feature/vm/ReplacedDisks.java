@@ -26,7 +26,7 @@ final class ReplacedDisks {
     /**
      * Returns the disks that the VM had before its revert, or throws if there is no revert to undo.
      */
-    static OrphanedDisks of(Vm vm, Optional<Vm> vmBeforeRevert) {
+    static OrphanedDisks requireDisksBeforeRevert(Vm vm, Optional<Vm> vmBeforeRevert) {
         var name = vm.spec().name();
         return vmBeforeRevert
                 .flatMap(previous ->
@@ -92,7 +92,7 @@ final class ReplacedDisks {
                     && orphansWithSameName.stream()
                             .noneMatch(orphans ->
                                     orphans.detached()
-                                            && vm.diskHistory().owns(orphans.lastEpoch()))) {
+                                            && vm.diskHistory().ownsDisksOfEpoch(orphans.lastEpoch()))) {
                 warnings.add(
                         "Disk '%1$s' is a new disk. The data of the earlier '%1$s' was set aside on %2$s by a revert, restore or deletion. Find its files with belay vm disks %3$s, or undo a revert with belay vm revert %3$s --undo."
                                 .formatted(

@@ -24,14 +24,14 @@ final class SpecBody {
     record Specs(List<VmSpec> specs, boolean isBatch) {}
 
     static Specs parse(HttpEntity.Strict body) {
-        var syntax = RequestBody.syntax(body.getContentType());
-        return switch (SpecParser.parse(RequestBody.text(body, EXPECTED_CONTENT), syntax)) {
+        var syntax = RequestBody.syntaxOf(body.getContentType());
+        return switch (SpecParser.parse(RequestBody.decodeText(body, EXPECTED_CONTENT), syntax)) {
             case SpecParser.Parsed(var spec) -> new Specs(List.of(spec), false);
             case SpecParser.ParsedList(var specs) -> new Specs(specs, true);
             case SpecParser.Malformed(var reason) ->
-                    throw RequestBody.malformed(EXPECTED_CONTENT, reason);
+                    throw RequestBody.malformedBodyError(EXPECTED_CONTENT, reason);
             case SpecParser.InvalidFields(var errors) ->
-                    throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+                    throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, errors);
         };
     }
 
@@ -42,16 +42,16 @@ final class SpecBody {
      */
     static Specs parseForCreation(HttpEntity.Strict body, HardwareResolver hardwareResolver) {
         var parsed = parse(body);
-        var objects =
+        var jsonSpecs =
                 SpecParser.vmObjects(
-                                RequestBody.text(body, EXPECTED_CONTENT),
-                                RequestBody.syntax(body.getContentType()))
+                                RequestBody.decodeText(body, EXPECTED_CONTENT),
+                                RequestBody.syntaxOf(body.getContentType()))
                         .toList();
         var resolved = new ArrayList<VmSpec>();
         for (int i = 0; i < parsed.specs().size(); i++) {
             var spec = parsed.specs().get(i);
             resolved.add(
-                    SpecFields.names().stream().allMatch(objects.get(i)::has)
+                    SpecFields.fieldNames().stream().allMatch(jsonSpecs.get(i)::has)
                             ? hardwareResolver.forCopy(spec)
                             : spec);
         }
@@ -61,8 +61,8 @@ final class SpecBody {
     /** Returns whether any specification in the body sets the field. */
     static boolean hasField(HttpEntity.Strict body, String field) {
         return SpecParser.vmObjects(
-                        RequestBody.text(body, EXPECTED_CONTENT),
-                        RequestBody.syntax(body.getContentType()))
+                        RequestBody.decodeText(body, EXPECTED_CONTENT),
+                        RequestBody.syntaxOf(body.getContentType()))
                 .anyMatch(node -> node.hasNonNull(field));
     }
 }

@@ -38,8 +38,8 @@ final class SpecDifferences {
         var differences = new ArrayList<Difference>();
         compare(
                 "",
-                SpecFields.of(existing),
-                SpecFields.of(fillDefaults(requested, existing)),
+                SpecFields.toJson(existing),
+                SpecFields.toJson(fillDefaults(requested, existing)),
                 differences);
         return differences;
     }
@@ -52,7 +52,7 @@ final class SpecDifferences {
                 requested.withResolvedHardware(
                         requested.hardware().resolve(existing.hardware(), existing.hardware()));
         var existingDisks = existing.disks();
-        return HardwareResolver.withDevicesOf(resolved, existing)
+        return HardwareResolver.withDeviceIdentitiesOf(resolved, existing)
                 .withScreen(resolved.screen().or(existing::screen))
                 .withDefaultVapicOf(existing)
                 .withDefaultNetworkRefresh(existing.cloudNetwork().refreshNetwork())
@@ -94,7 +94,7 @@ final class SpecDifferences {
                         differences);
             }
         } else {
-            differences.add(new Difference(field, orNull(actual), orNull(requested)));
+            differences.add(new Difference(field, nullIfMissing(actual), nullIfMissing(requested)));
         }
     }
 
@@ -102,7 +102,7 @@ final class SpecDifferences {
         return list.path(0).isTextual();
     }
 
-    private static JsonNode orNull(JsonNode value) {
+    private static JsonNode nullIfMissing(JsonNode value) {
         return value.isMissingNode() ? Json.MAPPER.nullNode() : value;
     }
 }

@@ -13,7 +13,7 @@ import dev.belay.model.spec.Firmware;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.spec.DeviceReader;
-import dev.belay.spec.LabelReader;
+import dev.belay.spec.VmMetadataReader;
 import dev.belay.spec.SpecReader;
 import java.util.HashMap;
 import java.util.List;
@@ -28,7 +28,7 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
  * @param diskSizes the new sizes in MiB, by disk name
  * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
  *     missing
- * @param labelUpdate applies the new description, tags, start order and anti-affinity group
+ * @param metadataUpdate applies the new description, tags, start order and anti-affinity group
  */
 record SpecPatch(
         Optional<Integer> cpus,
@@ -37,7 +37,7 @@ record SpecPatch(
         Map<String, Integer> diskSizes,
         Optional<Boolean> secureBoot2023,
         List<String> bootOrder,
-        UnaryOperator<VmSpec> labelUpdate) {
+        UnaryOperator<VmSpec> metadataUpdate) {
     private record DiskSize(String disk, int sizeMiB) {}
 
     static SpecPatch read(HttpEntity.Strict body) {
@@ -71,26 +71,26 @@ record SpecPatch(
                 sizes,
                 fields.flag("secureBoot2023"),
                 bootOrder,
-                readLabelUpdate(fields));
+                readMetadataUpdate(fields));
     }
 
-    private static UnaryOperator<VmSpec> readLabelUpdate(FieldReader fields) {
-        var description = LabelReader.readDescription(fields);
-        var tags = LabelReader.readTags(fields);
-        var startAfter = LabelReader.readStartAfter(fields);
-        var antiAffinityGroup = LabelReader.readAntiAffinityGroup(fields);
+    private static UnaryOperator<VmSpec> readMetadataUpdate(FieldReader fields) {
+        var description = VmMetadataReader.readDescription(fields);
+        var tags = VmMetadataReader.readTags(fields);
+        var startAfter = VmMetadataReader.readStartAfter(fields);
+        var antiAffinityGroup = VmMetadataReader.readAntiAffinityGroup(fields);
         return spec -> {
             var placement = spec.placement();
             return spec.withDescription(
                             fields.has("description") ? description : spec.description())
                     .withTags(fields.has("tags") ? tags : spec.tags())
-                    .withAfter(fields.has("after") ? startAfter : spec.after())
+                    .withStartAfter(fields.has("after") ? startAfter : spec.startAfter())
                     .withPlacement(
                             new Placement(
                                     placement.only(),
                                     placement.prefer(),
                                     placement.avoid(),
-                                    fields.has("apart") ? antiAffinityGroup : placement.apart()));
+                                    fields.has("apart") ? antiAffinityGroup : placement.antiAffinityGroup()));
         };
     }
 
@@ -112,11 +112,11 @@ record SpecPatch(
             requireResizable(spec, diskName);
         }
         if (secureBoot2023.orElse(false) && spec.firmware() != Firmware.UEFI_SECURE) {
-            throw RequestBody.invalid(
+            throw RequestBody.invalidFieldsError(
                     Problem.Code.INVALID_BODY,
                     List.of(new FieldError("secureBoot2023", "requires firmware: uefi-secure")));
         }
-        return labelUpdate
+        return metadataUpdate
                 .apply(spec)
                 .withSecureBoot2023(secureBoot2023.orElse(spec.secureBoot2023()))
                 .withBootOrder(bootOrder.isEmpty() ? spec.bootOrder() : bootOrder)
@@ -127,12 +127,12 @@ record SpecPatch(
     }
 
     private static void requireResizable(VmSpec spec, String diskName) {
-        var match =
+        var disk =
                 spec.disks().stream()
                         .filter(candidate -> candidate.name().equals(diskName))
                         .findFirst();
-        if (match.isEmpty()) {
-            throw refusal(
+        if (disk.isEmpty()) {
+            throw invalidDisksError(
                     "VM '%s' has no disk '%s' (available: %s)"
                             .formatted(
                                     spec.name(),
@@ -141,25 +141,25 @@ record SpecPatch(
                                             .map(DiskSpec::name)
                                             .collect(joining(", "))));
         }
-        if (match.get().isInternal()) {
-            throw refusal(
+        if (disk.get().isFirmwareStorage()) {
+            throw invalidDisksError(
                     "disk '%s' is the %s and cannot be resized"
                             .formatted(
                                     diskName,
-                                    match.get().isTpm() ? "TPM's state" : "UEFI flash memory"));
+                                    disk.get().isTpm() ? "TPM's state" : "UEFI flash memory"));
         }
-        if (!match.get().kind().isCreatedByBelay()) {
-            throw refusal(
+        if (!disk.get().kind().isCreatedByBelay()) {
+            throw invalidDisksError(
                     "disk '%s' is not managed by Belay; stop the VM and resize the file with: qemu-img resize -f %s %s <size>"
                             .formatted(
                                     diskName,
-                                    match.get().format(),
-                                    match.get().path().orElse("<file>")));
+                                    disk.get().format(),
+                                    disk.get().path().orElse("<file>")));
         }
     }
 
-    private static ProblemException refusal(String reason) {
-        return RequestBody.invalid(
+    private static ProblemException invalidDisksError(String reason) {
+        return RequestBody.invalidFieldsError(
                 Problem.Code.INVALID_BODY, List.of(new FieldError("disks", reason)));
     }
 

@@ -2,11 +2,11 @@ package dev.belay.feature.vm;
 
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -16,8 +16,8 @@ import dev.belay.http.Responses;
 import dev.belay.http.RouteTable;
 import dev.belay.job.ProgressChannel;
 import dev.belay.job.ProgressLine;
-import dev.belay.model.RunRight;
-import dev.belay.os.Failures;
+import dev.belay.model.ReplicaId;
+import dev.belay.os.FutureFailures;
 import dev.belay.server.ServerQueryHandler;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
@@ -35,34 +35,34 @@ record VerifyResource(ApiContext api) implements Resource {
 
     @Override
     public void register(RouteTable routes) {
-        routes.onNamed("verifyVm", this::verify);
+        routes.onWithPathParameter("verifyVm", this::verify);
     }
 
     private HttpResponse verify(String name, HttpRequest request) {
-        boolean repair = QueryParameters.of(request, "repair").flag("repair", true);
-        var vm = VmResource.parseName(name);
-        var state = VmResource.find(api, vm);
+        boolean repair = QueryParameters.parseAndValidate(request, "repair").flag("repair", true);
+        var vmName = VmResource.parseName(name);
+        var state = VmResource.requireVm(api, vmName);
         var startReply = startVerification(state, repair);
         var progress =
                 ReplyAwaiter.getOrThrow(
                         startReply,
                         ReplyAwaiter.asConflict(
-                                "Check the VM's status: belay vm show %s.".formatted(vm)));
+                                "Check the VM's status: belay vm show %s.".formatted(vmName)));
         return Responses.progress(
-                api.tasks().track("verifyVm", "Verify " + vm, Optional.of(vm), progress));
+                api.tasks().track("verifyVm", "Verify " + vmName, Optional.of(vmName), progress));
     }
 
-    private Reply<Source<ProgressLine, ?>> startVerification(VmState.Present vm, boolean repair) {
+    private Reply<Source<ProgressLine, ?>> startVerification(VmState.Present state, boolean repair) {
         var refusal =
                 api.reader()
-                        .versionRefusal(MIN_CLUSTER_VERSION)
-                        .or(() -> DiskJobConflicts.jobRejectionReason(vm, api.reader().view()))
-                        .or(() -> refusal(vm));
+                        .errorIfVersionBelow(MIN_CLUSTER_VERSION)
+                        .or(() -> DiskJobConflicts.jobRejectionReason(state, api.reader().view()))
+                        .or(() -> diskCopyRefusal(state));
         if (refusal.isPresent()) {
             return Reply.conflict(refusal.get());
         }
-        var primary = RunRights.current(vm).orElseThrow();
-        var secondaryReply = startOnServer(RunRights.secondary(vm).orElseThrow(), repair);
+        var primary = ReplicaIds.current(state).orElseThrow();
+        var secondaryReply = startOnServer(ReplicaIds.secondary(state).orElseThrow(), repair);
         if (!(secondaryReply instanceof Reply.Done<Source<ProgressLine, ?>>(var secondaryStream))) {
             return secondaryReply;
         }
@@ -78,22 +78,22 @@ record VerifyResource(ApiContext api) implements Resource {
      * nothing, but its stream stays open until it is consumed.
      */
     private static Reply<Source<ProgressLine, ?>> mergeStreams(
-            Source<ProgressLine, ?> secondaryStream, Reply<Source<ProgressLine, ?>> startReply) {
-        return startReply.map(progress -> progress.merge(secondaryStream));
+            Source<ProgressLine, ?> secondaryStream, Reply<Source<ProgressLine, ?>> primaryReply) {
+        return primaryReply.map(progress -> progress.merge(secondaryStream));
     }
 
-    private Reply<Source<ProgressLine, ?>> startOnServer(RunRight runRight, boolean repair) {
+    private Reply<Source<ProgressLine, ?>> startOnServer(ReplicaId replicaId, boolean repair) {
         var pendingReply =
                 api.servers()
-                        .open(
-                                runRight.server(),
+                        .openStream(
+                                replicaId.server(),
                                 replyTo ->
                                         new ServerQueryHandler.VerifyDisks(
-                                                runRight, repair, replyTo));
+                                                replicaId, repair, replyTo));
         var reply =
                 awaitServerReply(
-                        runRight,
-                        Handlers.withTimeout(pendingReply, api.limits().requestTimeout()));
+                        replicaId,
+                        HandlerGroup.withTimeout(pendingReply, api.limits().requestTimeout()));
         return reply.map(ProgressChannel::decode);
     }
 
@@ -101,23 +101,23 @@ record VerifyResource(ApiContext api) implements Resource {
      * Waits for a server's reply, and reports a timeout as a failure of that server. The default
      * timeout message would wrongly suggest a loss of quorum.
      */
-    static <T> T awaitServerReply(RunRight runRight, CompletionStage<T> reply) {
+    static <T> T awaitServerReply(ReplicaId replicaId, CompletionStage<T> reply) {
         var timeoutProblem =
                 new Problem(
                         Problem.Code.NOT_ANSWERING,
                         "Server %s, which has a copy of the disks of VM '%s', did not respond."
-                                .formatted(runRight.server(), runRight.vm()),
+                                .formatted(replicaId.server(), replicaId.vm()),
                         "Check it with 'belay server list', and try again when the VM is protected.");
         try {
-            return Handlers.await(reply);
+            return HandlerGroup.await(reply);
         } catch (RuntimeException e) {
-            throw Failures.unwrap(e) instanceof TimeoutException
+            throw FutureFailures.unwrap(e) instanceof TimeoutException
                     ? new ProblemException(timeoutProblem)
                     : e;
         }
     }
 
-    private static Optional<String> refusal(VmState.Present state) {
+    private static Optional<String> diskCopyRefusal(VmState.Present state) {
         var vm = state.vm();
         if (!vm.spec().isMirrored()) {
             return Optional.of(

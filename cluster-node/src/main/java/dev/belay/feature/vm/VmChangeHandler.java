@@ -3,7 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.lifecycle.DiskGrowth;
 import dev.belay.decision.vm.placement.DeviceIdentity;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Problem.Code;
@@ -12,7 +12,7 @@ import dev.belay.http.RequestBody;
 import dev.belay.http.Responses;
 import dev.belay.model.ClusterImage;
 import dev.belay.model.FieldError;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
@@ -65,7 +65,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         }
     }
 
-    static ChangeRequest read(HttpRequest request) {
+    static ChangeRequest parseRequest(HttpRequest request) {
         var body = (HttpEntity.Strict) request.entity();
         var parsed = SpecBody.parse(body);
         if (parsed.specs().size() != 1) {
@@ -78,10 +78,10 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         return new ChangeRequest(parsed.specs().getFirst(), SpecBody.hasField(body, "level"));
     }
 
-    static ChangeRequest read(VmName vm, HttpRequest request) {
-        var change = read(request);
+    static ChangeRequest parseRequest(VmName vm, HttpRequest request) {
+        var change = parseRequest(request);
         if (!change.spec().name().equals(vm)) {
-            throw RequestBody.invalid(
+            throw RequestBody.invalidFieldsError(
                     Code.INVALID_SPEC,
                     List.of(
                             new FieldError(
@@ -92,55 +92,55 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         return change;
     }
 
-    HttpResponse apply(Present vm, VmSpec requested) {
+    HttpResponse apply(Present state, VmSpec requested) {
         return creationHandler
-                .pins()
+                .backupPins()
                 .withPinned(
-                        List.of(withoutUnneededImages(vm.vm(), requested)),
-                        () -> change(vm, requested));
+                        List.of(withoutUnneededImages(state.vm(), requested)),
+                        () -> validateAndSend(state, requested));
     }
 
-    private HttpResponse change(Present vm, VmSpec requested) {
-        var current = vm.spec();
-        var desired = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
-        if (!desired.after().equals(current.after())) {
-            creationHandler.refuseCircularStartOrder(desired, List.of());
+    private HttpResponse validateAndSend(Present state, VmSpec requested) {
+        var current = state.spec();
+        var newSpec = new HardwareResolver(creationHandler.reader()).forChange(requested, current);
+        if (!newSpec.startAfter().equals(current.startAfter())) {
+            creationHandler.refuseCircularStartOrder(newSpec, List.of());
         }
-        var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, desired, current));
-        var validated = validateIfNeeded(vm.vm(), desired);
-        requireIsos(vm, validated.spec());
-        if (RunRights.current(vm).isPresent() && DiskGrowth.isGrowth(current, validated.spec())) {
+        var warnings = new ArrayList<>(DeviceIdentity.warnings(requested, newSpec, current));
+        var validated = validateIfNeeded(state.vm(), newSpec);
+        requireIsos(state, validated.spec());
+        if (ReplicaIds.current(state).isPresent() && DiskGrowth.isGrowth(current, validated.spec())) {
             new DiskPreflight(creationHandler)
-                    .checkResize(vm.vm(), withoutUnneededImages(vm.vm(), validated.spec()));
+                    .checkResize(state.vm(), withoutUnneededImages(state.vm(), validated.spec()));
         }
         warnings.addAll(validated.warnings());
-        var withAllWarnings =
+        var finalSpec =
                 ReplacedDisks.withReusedNameWarnings(
-                        vm.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
-        var state =
+                        state.vm(), new VmCreationHandler.ValidatedSpec(validated.spec(), warnings));
+        var newState =
                 creationHandler
                         .sender()
                         .send(
                                 current.name(),
                                 new VmInput.ChangeSpec(
-                                        withAllWarnings.spec(), Optional.of(current)));
+                                        finalSpec.spec(), Optional.of(current)));
         return Responses.json(
                 202,
-                VmView.of(current.name(), state, creationHandler.reader().view())
-                        .withWarnings(withAllWarnings.warnings()));
+                VmView.of(current.name(), newState, creationHandler.reader().view())
+                        .withWarnings(finalSpec.warnings()));
     }
 
     /**
      * Checks that the server running the VM has each new ISO, because ISOs are inserted
      * immediately.
      */
-    private void requireIsos(Present vm, VmSpec spec) {
+    private void requireIsos(Present state, VmSpec spec) {
         var newIsos =
                 spec.cdroms().stream()
-                        .filter(drive -> !vm.spec().cdroms().contains(drive))
+                        .filter(drive -> !state.spec().cdroms().contains(drive))
                         .flatMap(drive -> drive.image().stream())
                         .toList();
-        var server = RunRights.current(vm).map(RunRight::server);
+        var server = ReplicaIds.current(state).map(ReplicaId::server);
         if (!newIsos.isEmpty() && server.isPresent()) {
             refuseMissingIsos(
                     server.get(),
@@ -170,12 +170,12 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
     }
 
     /** Returns the current specification without the ISOs that the change ejects. */
-    private static VmSpec withoutEjectedIsos(VmSpec current, VmSpec desired) {
+    private static VmSpec withoutEjectedIsos(VmSpec current, VmSpec newSpec) {
         return current.withCdroms(
                 current.cdroms().stream()
                         .map(drive -> {
                             var emptyDrive = new CdromSpec(drive.name(), Optional.empty());
-                            return desired.cdroms().contains(emptyDrive) ? emptyDrive : drive;
+                            return newSpec.cdroms().contains(emptyDrive) ? emptyDrive : drive;
                         })
                         .toList());
     }
@@ -184,21 +184,21 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
      * Validates the new specification if the change affects what the VM requires of a server. Other
      * changes skip validation, so they remain possible for a VM that would no longer pass it.
      */
-    private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec desired) {
+    private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec newSpec) {
         var current = vm.spec();
         boolean hasSameRequirements =
-                withoutEjectedIsos(current, desired)
+                withoutEjectedIsos(current, newSpec)
                         .equals(
-                                desired.withManagementSettingsOf(current)
+                                newSpec.withManagementSettingsOf(current)
                                         .withLatencyBudgetMillis(current.latencyBudgetMillis())
                                         .withShutdown(current.shutdown()));
         if (hasSameRequirements) {
             return new VmCreationHandler.ValidatedSpec(
-                    desired, creationHandler.unknownPredecessorWarnings(desired, List.of()));
+                    newSpec, creationHandler.unknownStartAfterWarnings(newSpec, List.of()));
         }
         var validated =
-                creationHandler.validate(desired, withoutUnneededImages(vm, desired), List.of());
-        creationHandler.checkDiskSizes(validated.spec());
+                creationHandler.validate(newSpec, withoutUnneededImages(vm, newSpec), List.of());
+        creationHandler.refuseShrinkingDisks(validated.spec());
         return validated;
     }
 
@@ -206,11 +206,11 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
      * Omits the source images of disks that are already initialized, so that the VM can still be
      * changed after those images are deleted.
      */
-    private static VmSpec withoutUnneededImages(Vm vm, VmSpec desired) {
+    private static VmSpec withoutUnneededImages(Vm vm, VmSpec newSpec) {
         var initializedDisks = new ArrayList<>(vm.spec().disks());
         initializedDisks.removeAll(vm.diskHistory().withoutUnneededImages(vm.spec()).disks());
-        return desired.withDisks(
-                desired.disks().stream()
+        return newSpec.withDisks(
+                newSpec.disks().stream()
                         .map(disk ->
                                 initializedDisks.stream()
                                                 .anyMatch(oldDisk ->

@@ -14,7 +14,7 @@ import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
 import dev.belay.http.QueryParameters;
@@ -25,9 +25,9 @@ import dev.belay.model.FieldError;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import dev.belay.replica.EligibilityReport;
-import dev.belay.spec.CloudInitReader;
+import dev.belay.spec.CloudInitSection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -83,7 +83,7 @@ record VmCreationHandler(
 
     HttpResponse create(HttpRequest request) {
         var query =
-                QueryParameters.of(
+                QueryParameters.parseAndValidate(
                         request,
                         "start",
                         "ifMissing",
@@ -109,7 +109,7 @@ record VmCreationHandler(
                     .noneMatch(node -> node.role().equals("server") && node.reachable())) {
                 throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
             }
-            Handlers.mapInParallel(
+            HandlerGroup.mapInParallel(
                     body.specs(),
                     spec ->
                             prefixErrorWithVmName(
@@ -118,10 +118,10 @@ record VmCreationHandler(
                                     () -> validate(withDefaultHardware(spec), body.specs())));
             return HttpResponse.create().withStatus(204);
         }
-        return pins().withPinned(body.specs(), () -> create(body, diskReuse, start, ifMissing));
+        return backupPins().withPinned(body.specs(), () -> create(body, diskReuse, start, ifMissing));
     }
 
-    BackupPins pins() {
+    BackupPins backupPins() {
         return new BackupPins(reader, entities, replyAwaiter);
     }
 
@@ -134,7 +134,7 @@ record VmCreationHandler(
                     "Create that VM in a separate request.");
         }
         var plans =
-                Handlers.mapInParallel(
+                HandlerGroup.mapInParallel(
                         body.specs(),
                         spec ->
                                 prefixErrorWithVmName(
@@ -146,27 +146,27 @@ record VmCreationHandler(
     }
 
     /** Validates specifications one at a time, on behalf of {@link VmCreator}. */
-    List<Plan> planAll(List<VmSpec> requested) {
-        enforceVmLimit(requested);
-        var specs = new SpecBody.Specs(requested, requested.size() > 1);
+    List<Plan> planAll(List<VmSpec> requestedSpecs) {
+        enforceVmLimit(requestedSpecs);
+        var specs = new SpecBody.Specs(requestedSpecs, requestedSpecs.size() > 1);
         return SequentialChecks.runAll(
-                requested,
-                spec -> prefixErrorWithVmName(spec, specs, () -> plan(spec, requested, false)));
+                requestedSpecs,
+                spec -> prefixErrorWithVmName(spec, specs, () -> plan(spec, requestedSpecs, false)));
     }
 
-    List<VmView> createStopped(List<VmSpec> requested) {
+    List<VmView> createStopped(List<VmSpec> requestedSpecs) {
         var noReuse = DiskReuse.of(new QueryParameters(Map.of()));
-        var plans = planAll(requested);
+        var plans = planAll(requestedSpecs);
         return createBatch(plans, false, noReuse);
     }
 
-    private SpecBody.Specs resolveImages(SpecBody.Specs requested) {
+    private SpecBody.Specs resolveImages(SpecBody.Specs requestedSpecs) {
         var imageResolver = ImageResolver.of(reader);
         return new SpecBody.Specs(
-                requested.specs().stream()
+                requestedSpecs.specs().stream()
                         .map(spec -> imageResolver.resolve(spec, findSpec(spec.name())))
                         .toList(),
-                requested.isBatch());
+                requestedSpecs.isBatch());
     }
 
     private Optional<VmSpec> findSpec(VmName name) {
@@ -176,13 +176,13 @@ record VmCreationHandler(
                 .findFirst();
     }
 
-    void enforceVmLimit(List<VmSpec> requested) {
+    void enforceVmLimit(List<VmSpec> requestedSpecs) {
         var existingVms = reader.vms();
-        if (existingVms.size() + requested.size() <= maxVms) {
+        if (existingVms.size() + requestedSpecs.size() <= maxVms) {
             return;
         }
         var names = existingVms.stream().map(vm -> vm.name()).collect(toSet());
-        if (names.size() + requested.stream().filter(vm -> !names.contains(vm.name())).count()
+        if (names.size() + requestedSpecs.stream().filter(vm -> !names.contains(vm.name())).count()
                 > maxVms) {
             throw new ProblemException(
                     Code.TOO_MANY_VMS,
@@ -214,7 +214,7 @@ record VmCreationHandler(
      * Applies the hardware defaults for new VMs. A default is skipped until all nodes support it.
      */
     private VmSpec withDefaultHardware(VmSpec spec) {
-        boolean supportsScreens = reader.version() >= SCREEN_MIN_CLUSTER_VERSION;
+        boolean supportsScreens = reader.clusterVersion() >= SCREEN_MIN_CLUSTER_VERSION;
         return new HardwareResolver(reader)
                 .forNewVm(spec)
                 .withScreen(spec.screen().or(() -> Optional.of(true).filter(_ -> supportsScreens)))
@@ -223,12 +223,12 @@ record VmCreationHandler(
                                 .or(() ->
                                         Optional.of(false)
                                                 .filter(_ ->
-                                                        reader.version()
+                                                        reader.clusterVersion()
                                                                 >= VAPIC_MIN_CLUSTER_VERSION)))
                 .withDefaultNetworkRefresh(
                         Optional.of(true)
                                 .filter(_ ->
-                                        reader.version() >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
+                                        reader.clusterVersion() >= CLOUD_NETWORK_MIN_CLUSTER_VERSION));
     }
 
     /**
@@ -245,16 +245,16 @@ record VmCreationHandler(
      * Returns the VM's state as confirmed by its entity, or fails. A stale state might wrongly show
      * that the VM does not exist.
      */
-    VmState requireCurrentState(VmName name) {
-        var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(name));
-        if (!lookup.current()) {
+    VmState fetchConfirmedState(VmName name) {
+        var lookup = replyAwaiter.awaitOrThrowNotResponding(entities.lookUp(name));
+        if (!lookup.upToDate()) {
             throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
         }
         return lookup.state();
     }
 
     private Optional<Present> lookUp(VmName name) {
-        var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(name));
+        var lookup = replyAwaiter.awaitOrThrowNotResponding(entities.lookUp(name));
         return lookup.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
     }
 
@@ -278,7 +278,7 @@ record VmCreationHandler(
      *     that the VM no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
-        refuseConflicts(spec, batch);
+        requireNoConflicts(spec, batch);
         new HardwareResolver(reader).requireSupported(spec);
         var reports = queries.checkEligibility(specForServers);
         placementValidator.requireEligibleServer(spec, reports);
@@ -286,8 +286,8 @@ record VmCreationHandler(
                 DiskFormatResolver.resolve(spec, reports), warnings(spec, batch, reports));
     }
 
-    void refuseConflicts(VmSpec spec, List<VmSpec> batch) {
-        placementValidator.refuseUnknownServers(spec);
+    void requireNoConflicts(VmSpec spec, List<VmSpec> batch) {
+        placementValidator.rejectUnknownServers(spec);
         requireSupportedLevel(spec);
         refuseCircularStartOrder(spec, batch);
         var errors =
@@ -299,7 +299,7 @@ record VmCreationHandler(
                                 .toList(),
                         caller::describeVm);
         if (!errors.isEmpty()) {
-            throw RequestBody.invalid(Code.INVALID_SPEC, errors);
+            throw RequestBody.invalidFieldsError(Code.INVALID_SPEC, errors);
         }
     }
 
@@ -308,7 +308,7 @@ record VmCreationHandler(
         StartOrder.findCycle(spec, otherSpecs)
                 .ifPresent(cycle -> {
                     var names = cycle.stream().map(caller::describeVm).collect(joining(" after "));
-                    throw RequestBody.invalid(
+                    throw RequestBody.invalidFieldsError(
                             Code.INVALID_SPEC,
                             List.of(
                                     new FieldError(
@@ -322,8 +322,8 @@ record VmCreationHandler(
      * Warns if the start order refers to unknown VMs. Those VMs may be created later, but a typo is
      * more likely.
      */
-    List<String> unknownPredecessorWarnings(VmSpec spec, List<VmSpec> batch) {
-        return spec.after().stream()
+    List<String> unknownStartAfterWarnings(VmSpec spec, List<VmSpec> batch) {
+        return spec.startAfter().stream()
                 .filter(caller::canAccess)
                 .filter(name ->
                         findSpec(name).isEmpty()
@@ -339,10 +339,10 @@ record VmCreationHandler(
                         AddressConflicts.warnings(
                                 spec, Stream.concat(otherSpecs, batch.stream()), caller),
                         ResourceConflicts.warnings(spec, reader.vms()),
-                        CloudInitReader.warnings(spec),
+                        CloudInitSection.warnings(spec),
                         new HardwareResolver(reader)
-                                .commonCpuFlags(spec).warning().stream().toList(),
-                        unknownPredecessorWarnings(spec, batch),
+                                .commonCpuFlags(spec).missingMitigationsWarning().stream().toList(),
+                        unknownStartAfterWarnings(spec, batch),
                         PlacementValidator.warnings(spec, reports))
                 .flatMap(List::stream)
                 .toList();
@@ -362,7 +362,7 @@ record VmCreationHandler(
     }
 
     private HttpResponse createSingle(
-            VmSpec requested, Plan plan, boolean start, boolean ifMissing, DiskReuse diskReuse) {
+            VmSpec spec, Plan plan, boolean start, boolean ifMissing, DiskReuse diskReuse) {
         try {
             var view = execute(plan, start, diskReuse);
             return plan instanceof AlreadyExists
@@ -375,24 +375,24 @@ record VmCreationHandler(
             }
             // Another client, or an earlier attempt of this request, has taken the name since
             // validation.
-            var existing = lookUp(requested.name()).orElseThrow(() -> e);
+            var existing = lookUp(spec.name()).orElseThrow(() -> e);
             return Responses.json(
                     200,
-                    execute(planForExisting(existing, requested, ifMissing), false, diskReuse));
+                    execute(planForExisting(existing, spec, ifMissing), false, diskReuse));
         }
     }
 
     private VmView execute(Plan plan, boolean start, DiskReuse diskReuse) {
         return switch (plan) {
             case ValidatedSpec validated -> createVm(validated, start, diskReuse);
-            case AlreadyExists(var vm) -> view(vm);
+            case AlreadyExists(var vm) -> toVmView(vm);
         };
     }
 
     private VmView createVm(ValidatedSpec validated, boolean start, DiskReuse diskReuse) {
         var command = buildCreateCommand(validated.spec(), start, diskReuse);
         var state = sender.send(validated.spec().name(), command);
-        return view(validated, state);
+        return toVmView(validated, state);
     }
 
     private VmInput.Request buildCreateCommand(VmSpec spec, boolean start, DiskReuse diskReuse) {
@@ -400,20 +400,20 @@ record VmCreationHandler(
             return new VmInput.Create(spec, start);
         }
         var sourceVm = diskReuse.sourceVm().orElse(spec.name());
-        var pendingFiles = Handlers.start(queries::diskFiles);
-        var state = requireCurrentState(sourceVm);
-        var files = Handlers.await(pendingFiles);
-        var available = DiskReuse.findAvailable(sourceVm, state, files);
+        var pendingFiles = HandlerGroup.supplyAsync(queries::diskFiles);
+        var state = fetchConfirmedState(sourceVm);
+        var files = HandlerGroup.await(pendingFiles);
+        var availableDisks = DiskReuse.findAvailable(sourceVm, state, files);
         DroppedImageCheck.refuseShrinking(
-                spec, sourceVm, diskReuse.select(available.orphanedDisks()), files);
-        return diskReuse.createCommand(spec, start, available);
+                spec, sourceVm, diskReuse.select(availableDisks.orphanedDisks()), files);
+        return diskReuse.toCreateRequest(spec, start, availableDisks);
     }
 
     /**
      * Fails if the specification replaces an existing disk's image with a size that would shrink
      * the disk.
      */
-    void checkDiskSizes(VmSpec desired) {
+    void refuseShrinkingDisks(VmSpec desired) {
         var existing = lookUp(desired.name());
         var existingDisks =
                 existing.map(vm -> DroppedImageCheck.reusableDisks(vm.vm())).orElse(List.of());
@@ -427,10 +427,10 @@ record VmCreationHandler(
      * Returns the new VM's view. It includes a warning if an earlier VM of the same name left disks
      * that were not reused.
      */
-    private VmView view(ValidatedSpec validated, VmState state) {
+    private VmView toVmView(ValidatedSpec validated, VmState state) {
         var view = VmView.of(validated.spec().name(), state, reader.view());
         boolean hasOrphanedDisks =
-                state instanceof Present vm && !vm.vm().diskHistory().orphanedDisks().isEmpty();
+                state instanceof Present present && !present.vm().diskHistory().orphanedDisks().isEmpty();
         var diskWarnings =
                 hasOrphanedDisks
                         ? DiskReuse.unusedDisksWarning(state, queries.diskFiles()).stream()
@@ -439,14 +439,14 @@ record VmCreationHandler(
                 Stream.concat(diskWarnings, validated.warnings().stream()).toList());
     }
 
-    private VmView view(Present vm) {
-        return VmView.of(vm, reader.view(), Optional.empty(), Optional.of(true));
+    private VmView toVmView(Present present) {
+        return VmView.of(present, reader.view(), Optional.empty(), Optional.of(true));
     }
 
     private List<VmView> createBatch(List<Plan> plans, boolean start, DiskReuse diskReuse) {
-        var creations = Handlers.runAll(plans, plan -> execute(plan, false, diskReuse));
+        var creations = HandlerGroup.runAllToCompletion(plans, plan -> execute(plan, false, diskReuse));
         try {
-            creations.forEach(Handlers::await);
+            creations.forEach(HandlerGroup::await);
         } catch (RuntimeException e) {
             throw rollBack(plans, creations, e);
         }
@@ -457,13 +457,13 @@ record VmCreationHandler(
 
     private VmView startIfRequested(Plan plan, boolean start) {
         return switch (plan) {
-            case AlreadyExists(var vm) -> view(vm);
+            case AlreadyExists(var vm) -> toVmView(vm);
             case ValidatedSpec validated ->
-                    view(
+                    toVmView(
                             validated,
                             start
                                     ? sender.send(validated.spec().name(), new VmInput.Start())
-                                    : Handlers.await(entities.lookUp(validated.spec().name()))
+                                    : HandlerGroup.await(entities.lookUp(validated.spec().name()))
                                             .state());
         };
     }
@@ -487,7 +487,7 @@ record VmCreationHandler(
             }
         }
         var deletions =
-                Handlers.runAll(createdVms, name -> sender.send(name, new VmInput.Delete(true)));
+                HandlerGroup.runAllToCompletion(createdVms, name -> sender.send(name, new VmInput.Delete(true)));
         var undeletedVms =
                 IntStream.range(0, createdVms.size())
                         .filter(i -> deletions.get(i).isCompletedExceptionally())
@@ -517,7 +517,7 @@ record VmCreationHandler(
 
     /** Returns whether a request may have taken effect despite this failure. */
     static boolean isOutcomeUnknown(Throwable failure) {
-        return !(Failures.unwrap(failure) instanceof ProblemException e)
+        return !(FutureFailures.unwrap(failure) instanceof ProblemException e)
                 || e.problem().code() == Code.OUTCOME_UNKNOWN;
     }
 }

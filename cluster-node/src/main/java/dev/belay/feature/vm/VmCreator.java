@@ -4,7 +4,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -24,7 +24,7 @@ public final class VmCreator {
      * Validates the specifications without creating any VM, and throws if creation would be
      * refused.
      */
-    public void check(List<VmSpec> specs) {
+    public void validate(List<VmSpec> specs) {
         creationHandler.planAll(specs);
     }
 
@@ -35,9 +35,9 @@ public final class VmCreator {
     }
 
     /** Throws if the VM conflicts with another VM or exceeds a limit. No server is queried. */
-    public void refuseConflicts(VmSpec spec) {
+    public void checkVmLimitAndConflicts(VmSpec spec) {
         creationHandler.enforceVmLimit(List.of(spec));
-        creationHandler.refuseConflicts(spec, List.of());
+        creationHandler.requireNoConflicts(spec, List.of());
     }
 
     /**
@@ -45,18 +45,18 @@ public final class VmCreator {
      * been removed are omitted.
      */
     public VmInput.AvailableDisks orphanedDisks(VmName vm) {
-        var pendingFiles = Handlers.start(creationHandler.queries()::diskFiles);
-        var state = creationHandler.requireCurrentState(vm);
+        var diskFilesFuture = HandlerGroup.supplyAsync(creationHandler.queries()::diskFiles);
+        var state = creationHandler.fetchConfirmedState(vm);
         if (state instanceof VmState.Present existing) {
             state =
                     new VmState.Absent(
                             existing.vm().epoch(), existing.vm().diskHistory().orphanedDisks());
         }
-        return DiskReuse.findAvailable(vm, state, Handlers.await(pendingFiles));
+        return DiskReuse.findAvailable(vm, state, HandlerGroup.await(diskFilesFuture));
     }
 
     /** Sends a request to a VM. The calling code must have validated the request. */
-    public VmState request(VmName vm, VmInput.Request request) {
+    public VmState sendRequest(VmName vm, VmInput.Request request) {
         return creationHandler.sender().send(vm, request);
     }
 }

@@ -7,13 +7,13 @@ import dev.belay.admin.ClusterReader;
 import dev.belay.admin.ServerQueries;
 import dev.belay.decision.cluster.ProgressEstimates;
 import dev.belay.decision.cluster.TransferProgress;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
-import dev.belay.http.Handlers;
-import dev.belay.model.RunRight;
+import dev.belay.http.HandlerGroup;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -22,7 +22,7 @@ import dev.belay.replica.DiskFile;
 import dev.belay.replica.EligibilityReport;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.LockstepStatistics;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import dev.belay.server.ServerQueryHandler;
 import java.time.Duration;
 import java.util.Collection;
@@ -36,7 +36,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Queries the servers for VM information that is not part of the replicated cluster state. Every
- * query has a timeout, and all queries except {@link #open} block.
+ * query has a timeout, and all queries except {@link #openGuestStreams} block.
  */
 public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** The first cluster version in which servers support clock lag queries and guest streams. */
@@ -65,7 +65,7 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     Map<ServerName, EligibilityReport> checkEligibility(VmSpec spec) {
         var reachableServers = servers.reachableServers();
         var replies =
-                Handlers.await(
+                HandlerGroup.await(
                         servers.<EligibilityReport>askEach(
                                 reachableServers,
                                 replyTo -> new ServerQueryHandler.CheckEligibility(spec, replyTo),
@@ -79,14 +79,14 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     /** Returns the files of mirrored disks on each server that responds. */
     Map<ServerName, List<DiskFile>> diskFiles() {
-        var replies = Handlers.await(servers.askAll(ServerQueryHandler.ListDisks::new));
+        var replies = HandlerGroup.await(servers.askAll(ServerQueryHandler.ListDisks::new));
         return replies.entrySet().stream()
                 .collect(toMap(Map.Entry::getKey, reply -> reply.getValue().files()));
     }
 
     /** Removes a disk file. Returns the server's reason for refusing, or empty on success. */
     Optional<String> removeDiskFile(ServerName server, DiskFile file) {
-        return Handlers.await(
+        return HandlerGroup.await(
                         servers.<ServerQueryHandler.RemovalResult>ask(
                                 server,
                                 replyTo -> new ServerQueryHandler.RemoveDisk(file, replyTo),
@@ -98,12 +98,12 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
      * Returns the overhead of running the VM in lockstep on two servers, or empty if the VM is not
      * in lockstep.
      */
-    Optional<LockstepStatistics> lockstepStatistics(Present vm) {
+    Optional<LockstepStatistics> lockstepStatistics(Present state) {
         var reply =
                 this.<ServerQueryHandler.LockstepStatisticsResponse>askLockstepPrimary(
-                        vm,
+                        state,
                         replyTo ->
-                                new ServerQueryHandler.GetLockstepStatistics(vm.name(), replyTo));
+                                new ServerQueryHandler.GetLockstepStatistics(state.name(), replyTo));
         return reply.flatMap(ServerQueryHandler.LockstepStatisticsResponse::statistics);
     }
 
@@ -111,31 +111,31 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
      * Returns how far the clock of a guest in lockstep has fallen behind. The lag accumulates if
      * the guest agent does not correct the clock.
      */
-    Optional<Duration> clockLag(Present vm) {
-        var spec = vm.spec();
+    Optional<Duration> clockLag(Present state) {
+        var spec = state.spec();
         if (!spec.guestAgent()
-                || reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
+                || reader.errorIfVersionBelow(GUEST_ACCESS_MIN_CLUSTER_VERSION).isPresent()) {
             return Optional.empty();
         }
         var reply =
                 this.<ServerQueryHandler.ClockLagResponse>askLockstepPrimary(
-                        vm, replyTo -> new ServerQueryHandler.GetClockLag(spec.name(), replyTo));
+                        state, replyTo -> new ServerQueryHandler.GetClockLag(spec.name(), replyTo));
         return reply.flatMap(ServerQueryHandler.ClockLagResponse::lag);
     }
 
-    private <A> Optional<A> askLockstepPrimary(Present vm, ServerQueries.Query<A> query) {
+    private <A> Optional<A> askLockstepPrimary(Present state, ServerQueries.Query<A> query) {
         List<ServerName> primary =
-                vm instanceof VmState.Lockstep lockstep
+                state instanceof VmState.Lockstep lockstep
                         ? List.of(lockstep.primary().server())
                         : List.of();
-        var replies = Handlers.await(servers.askEach(primary, query, STATISTICS_TIMEOUT));
+        var replies = HandlerGroup.await(servers.askEach(primary, query, STATISTICS_TIMEOUT));
         return replies.values().stream().findFirst();
     }
 
     /** Returns the servers' progress estimates for VMs that are starting or syncing. */
     ProgressEstimates progressEstimates(Collection<Present> vms) {
         var replies =
-                Handlers.await(
+                HandlerGroup.await(
                         servers.askEach(
                                 serversStartingOrSyncing(vms),
                                 ServerQueryHandler.GetProgressEstimates::new,
@@ -147,11 +147,11 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     /** Returns the data transfer progress, in bytes, for each VM that is starting or syncing. */
     Map<VmName, TransferProgress> transfers(Collection<Present> vms) {
-        if (reader.versionRefusal(TRANSFERS_MIN_CLUSTER_VERSION).isPresent()) {
+        if (reader.errorIfVersionBelow(TRANSFERS_MIN_CLUSTER_VERSION).isPresent()) {
             return Map.of();
         }
         var replies =
-                Handlers.await(
+                HandlerGroup.await(
                         servers.askEach(
                                 serversStartingOrSyncing(vms),
                                 ServerQueryHandler.ListTransfers::new,
@@ -164,56 +164,56 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     private static Set<ServerName> serversStartingOrSyncing(Collection<Present> vms) {
         return vms.stream()
                 .filter(vm -> vm instanceof VmState.Starting || vm instanceof VmState.Syncing)
-                .flatMap(vm -> RunRights.current(vm).stream())
-                .map(RunRight::server)
+                .flatMap(vm -> ReplicaIds.current(vm).stream())
+                .map(ReplicaId::server)
                 .collect(toSet());
     }
 
     /**
      * Reads the console from the server that runs the VM, or else from the server that ran it last.
      */
-    Optional<ConsoleSelection.Console> console(Present vm) {
+    Optional<ConsoleSelection.Console> newestConsoleLog(Present state) {
         var replies =
-                Handlers.await(
+                HandlerGroup.await(
                         servers.<ServerQueryHandler.ConsoleRead>askEach(
                                 servers.reachableServers(),
-                                replyTo -> new ServerQueryHandler.ReadConsole(vm.name(), replyTo),
+                                replyTo -> new ServerQueryHandler.ReadConsole(state.name(), replyTo),
                                 CONSOLE_TIMEOUT));
         var logs = new HashMap<ServerName, ConsoleLog>();
         replies.forEach((server, reply) -> reply.log().ifPresent(log -> logs.put(server, log)));
-        return ConsoleSelection.newest(logs, RunRights.current(vm).map(RunRight::server));
+        return ConsoleSelection.select(logs, ReplicaIds.current(state).map(ReplicaId::server));
     }
 
     /** Opens a stream to the guest, on whichever server runs it. */
-    public CompletionStage<Reply<GuestStreams>> open(Present vm, GuestEndpoint endpoint) {
-        var name = vm.name();
-        var runRight =
-                RunRights.current(vm)
+    public CompletionStage<Reply<RemoteStreams>> openGuestStreams(Present state, GuestEndpoint endpoint) {
+        var name = state.name();
+        var replicaId =
+                ReplicaIds.current(state)
                         .filter(candidate ->
                                 reader.nodes().stream()
                                         .anyMatch(node -> node.name().equals(candidate.server())));
         var refusal =
-                reader.versionRefusal(GUEST_ACCESS_MIN_CLUSTER_VERSION)
+                reader.errorIfVersionBelow(GUEST_ACCESS_MIN_CLUSTER_VERSION)
                         .or(() ->
-                                vm.spec()
+                                state.spec()
                                         .adopted()
                                         .map(_ ->
                                                 "libvirt has the screen, console and guest agent of VM '%s'; use virt-manager or virsh on its server"
                                                         .formatted(name)));
-        return refusal.isPresent() || runRight.isEmpty()
+        return refusal.isPresent() || replicaId.isEmpty()
                 ? CompletableFuture.completedFuture(
                         Reply.conflict(refusal.orElse("VM '%s' is not running".formatted(name))))
-                : servers.open(
-                        runRight.get().server(),
+                : servers.openStream(
+                        replicaId.get().server(),
                         replyTo ->
                                 new ServerQueryHandler.OpenGuestEndpoint(name, endpoint, replyTo),
                         endpoint == GuestEndpoint.FILES
-                                ? vm.spec().guestOs().freezeTimeout()
+                                ? state.spec().guestOs().freezeTimeout()
                                 : Duration.ZERO);
     }
 
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> storageStatus(VmName vm) {
-        return Handlers.await(
+        return HandlerGroup.await(
                 servers.askAll(replyTo -> new ServerQueryHandler.GetStorageStatus(vm, replyTo)));
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.feature.vm;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.ProblemException;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
@@ -24,7 +24,7 @@ record VmReboot(
                     "VM '%s' is stopped.%s".formatted(vm, VmResource.NOTHING_CHANGED),
                     "Start it: belay vm start " + vm);
         }
-        return startWhenStopping(sender.send(vm, new VmInput.Stop(kill)));
+        return awaitStoppingThenStart(sender.send(vm, new VmInput.Stop(kill)));
     }
 
     /**
@@ -32,9 +32,9 @@ record VmReboot(
      * standby copy, and only then shuts down the guest. A start request during the first step would
      * cancel the stop.
      */
-    private VmState startWhenStopping(VmState state) {
-        for (int poll = 0; poll < MAX_POLLS && !isStopping(state); poll++) {
-            Handlers.withPermitReleased(() -> Await.sleepMillis(POLL_INTERVAL_MILLIS));
+    private VmState awaitStoppingThenStart(VmState state) {
+        for (int poll = 0; poll < MAX_POLLS && !isGuestStoppingOrDown(state); poll++) {
+            HandlerGroup.callBlocking(() -> Await.sleepMillis(POLL_INTERVAL_MILLIS));
             try {
                 state = currentState.get();
             } catch (RuntimeException _) {
@@ -43,7 +43,7 @@ record VmReboot(
             }
         }
         var stateAfterStart = sender.send(vm, new VmInput.Start());
-        if (isStopping(state)) {
+        if (isGuestStoppingOrDown(state)) {
             return stateAfterStart;
         }
         if (state instanceof VmState.Present present && !present.vm().jobs().isEmpty()) {
@@ -58,7 +58,7 @@ record VmReboot(
                 "For details: belay vm show " + vm);
     }
 
-    private static boolean isStopping(VmState state) {
+    private static boolean isGuestStoppingOrDown(VmState state) {
         return state instanceof VmState.Stopping
                 || state instanceof VmState.Stopped
                 || state instanceof VmState.FailingOver;

@@ -7,14 +7,14 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.access.Role;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.ResourceConflicts;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.entity.Reply;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
 import dev.belay.http.ExceptionMapper;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.Problem.Code;
 import dev.belay.http.ProblemException;
@@ -25,7 +25,7 @@ import dev.belay.http.RouteTable;
 import dev.belay.input.EnumChoice;
 import dev.belay.input.PlainText;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireNames;
@@ -95,37 +95,37 @@ public final class VmResource {
         routes.on("listVms", request -> resourceFor.apply(request).list(request));
         routes.on(
                 "createVm", request -> resourceFor.apply(request).creationHandler.create(request));
-        routes.on("changeNamedVm", request -> resourceFor.apply(request).change(request));
-        routes.onNamed("showVm", (vm, request) -> resourceFor.apply(request).show(vm, request));
-        routes.onNamed("changeVm", (vm, request) -> resourceFor.apply(request).change(vm, request));
-        routes.onNamed("adjustVm", (vm, request) -> resourceFor.apply(request).patch(vm, request));
-        routes.onNamed("deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
-        routes.onNamed("startVm", (vm, request) -> resourceFor.apply(request).start(vm, request));
-        routes.onNamed("stopVm", (vm, request) -> resourceFor.apply(request).stop(vm, request));
-        routes.onNamed(
+        routes.on("changeNamedVm", request -> resourceFor.apply(request).replaceSpecOfVmNamedInBody(request));
+        routes.onWithPathParameter("showVm", (vm, request) -> resourceFor.apply(request).show(vm, request));
+        routes.onWithPathParameter("changeVm", (vm, request) -> resourceFor.apply(request).replaceSpec(vm, request));
+        routes.onWithPathParameter("adjustVm", (vm, request) -> resourceFor.apply(request).patchSpec(vm, request));
+        routes.onWithPathParameter("deleteVm", (vm, request) -> resourceFor.apply(request).delete(vm, request));
+        routes.onWithPathParameter("startVm", (vm, request) -> resourceFor.apply(request).start(vm, request));
+        routes.onWithPathParameter("stopVm", (vm, request) -> resourceFor.apply(request).stop(vm, request));
+        routes.onWithPathParameter(
                 "protectVm",
                 (vm, request) -> resourceFor.apply(request).setProtectionLevel(vm, request));
-        routes.onNamed("rebootVm", (vm, request) -> resourceFor.apply(request).reboot(vm, request));
-        routes.onNamed(
+        routes.onWithPathParameter("rebootVm", (vm, request) -> resourceFor.apply(request).reboot(vm, request));
+        routes.onWithPathParameter(
                 "switchOverVm",
                 (vm, request) -> resourceFor.apply(request).switchover(vm, request));
-        routes.onNamed("moveVm", (vm, request) -> resourceFor.apply(request).migrate(vm, request));
-        routes.onNamed(
+        routes.onWithPathParameter("moveVm", (vm, request) -> resourceFor.apply(request).migrate(vm, request));
+        routes.onWithPathParameter(
                 "insertMedium",
                 (vm, request) ->
                         resourceFor
                                 .apply(request)
                                 .insertIso(vm, RouteTable.lastSegment(request), request));
-        routes.onNamed(
+        routes.onWithPathParameter(
                 "ejectMedium",
                 (vm, request) ->
                         resourceFor
                                 .apply(request)
                                 .ejectIso(vm, RouteTable.lastSegment(request), request));
-        routes.onNamed(
+        routes.onWithPathParameter(
                 "readConsole",
                 (vm, request) -> resourceFor.apply(request).readConsole(vm, request));
-        routes.onNamed(
+        routes.onWithPathParameter(
                 "listFailovers",
                 (vm, request) -> resourceFor.apply(request).listFailovers(vm, request));
     }
@@ -134,54 +134,54 @@ public final class VmResource {
      * Returns the VM, or fails with a not-found problem. This method does not check permissions,
      * because the route has already done so.
      */
-    public static Present find(ApiContext api, VmName vm) {
+    public static Present requireVm(ApiContext api, VmName vm) {
         return new VmResource(api, Caller.ROOT).requireVm(vm);
     }
 
     private HttpResponse list(HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var vms = reader.vms().stream().filter(vm -> caller.canAccess(vm.name())).toList();
-        var pendingTransfers = Handlers.start(() -> queries.transfers(vms));
+        var transfersFuture = HandlerGroup.supplyAsync(() -> queries.transfers(vms));
         var progress = queries.progressEstimates(vms);
-        var transfers = Handlers.await(pendingTransfers);
-        var view = reader.view().with(progress);
+        var transfers = HandlerGroup.await(transfersFuture);
+        var clusterView = reader.view().withEstimates(progress);
         return Responses.json(
                 200,
-                vms.stream().map(vm -> VmView.of(vm, view).withTransferFrom(transfers)).toList(),
-                Responses.currentHeader(reader.isCurrent()));
+                vms.stream().map(vm -> VmView.of(vm, clusterView).withTransferFrom(transfers)).toList(),
+                Responses.freshnessHeader(reader.isCaughtUp()));
     }
 
     private HttpResponse show(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var vm = lookUpExisting(parseName(name));
-        var view = detailedView(vm.state(), vm.current());
-        return Responses.json(200, view, Responses.currentHeader(vm.current()));
+        var vmView = detailedView(vm.state(), vm.isUpToDate());
+        return Responses.json(200, vmView, Responses.freshnessHeader(vm.isUpToDate()));
     }
 
     /**
      * Returns the VM's view, including the live statistics that must be queried from its servers.
      */
-    private VmView detailedView(Present vm, boolean isCurrent) {
-        var statistics = Handlers.start(() -> queries.lockstepStatistics(vm));
-        var transfers = Handlers.start(() -> queries.transfers(List.of(vm)));
-        var clockLag = Handlers.start(() -> queries.clockLag(vm));
+    private VmView detailedView(Present vm, boolean isUpToDate) {
+        var statisticsFuture = HandlerGroup.supplyAsync(() -> queries.lockstepStatistics(vm));
+        var transfersFuture = HandlerGroup.supplyAsync(() -> queries.transfers(List.of(vm)));
+        var clockLagFuture = HandlerGroup.supplyAsync(() -> queries.clockLag(vm));
         var progress = queries.progressEstimates(List.of(vm));
-        var view =
+        var vmView =
                 VmView.of(
                                 vm,
-                                reader.view().with(progress),
-                                Handlers.await(statistics),
-                                Optional.of(isCurrent))
-                        .withTransferFrom(Handlers.await(transfers));
-        view = view.primary().flatMap(reader::report).map(view::withProblemsFrom).orElse(view);
-        return Handlers.await(clockLag).map(view::withClockLag).orElse(view);
+                                reader.view().withEstimates(progress),
+                                HandlerGroup.await(statisticsFuture),
+                                Optional.of(isUpToDate))
+                        .withTransferFrom(HandlerGroup.await(transfersFuture));
+        vmView = vmView.primary().flatMap(reader::latestReportOf).map(vmView::withProblemsFrom).orElse(vmView);
+        return HandlerGroup.await(clockLagFuture).map(vmView::withClockLag).orElse(vmView);
     }
 
     private HttpResponse listFailovers(String name, HttpRequest request) {
-        QueryParameters.of(request);
+        QueryParameters.parseAndValidate(request);
         var vm = lookUpExisting(parseName(name));
         return Responses.json(
-                200, FailoverView.listFor(vm.state().vm()), Responses.currentHeader(vm.current()));
+                200, FailoverView.listFor(vm.state().vm()), Responses.freshnessHeader(vm.isUpToDate()));
     }
 
     /**
@@ -189,17 +189,17 @@ public final class VmResource {
      * console log, the body is empty and the {@code Belay-Server} header is omitted.
      */
     private HttpResponse readConsole(String name, HttpRequest request) {
-        int lines =
+        int lineCount =
                 (int)
-                        QueryParameters.of(request, "lines")
+                        QueryParameters.parseAndValidate(request, "lines")
                                 .number("lines", 1, MAX_CONSOLE_LINES)
                                 .orElse(DEFAULT_CONSOLE_LINES);
         var vm = lookUpExisting(parseName(name));
-        var newestLog = queries.console(vm.state());
+        var newestLog = queries.newestConsoleLog(vm.state());
         return newestLog
                 .map(console ->
                         Responses.text(
-                                PlainText.lastLines(console.text(), lines),
+                                PlainText.sanitizedLastLines(console.text(), lineCount),
                                 RawHeader.create("Belay-Server", console.server().value())))
                 .orElseGet(() -> Responses.text(""));
     }
@@ -208,62 +208,62 @@ public final class VmResource {
      * Applies the specification in the request body. The VM's name comes from that specification,
      * not from the path.
      */
-    private HttpResponse change(HttpRequest request) {
-        QueryParameters.of(request);
-        var update = VmChangeHandler.read(request);
-        return change(update.spec().name(), update::applyTo);
+    private HttpResponse replaceSpecOfVmNamedInBody(HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        var command = VmChangeHandler.parseRequest(request);
+        return updateSpec(command.spec().name(), command::applyTo);
     }
 
-    private HttpResponse change(String name, HttpRequest request) {
-        QueryParameters.of(request);
+    private HttpResponse replaceSpec(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
         var vm = parseName(name);
-        return change(vm, VmChangeHandler.read(vm, request)::applyTo);
+        return updateSpec(vm, VmChangeHandler.parseRequest(vm, request)::applyTo);
     }
 
     /** Changes only the fields that are present in the body. */
-    private HttpResponse patch(String name, HttpRequest request) {
-        QueryParameters.of(request);
-        return change(
+    private HttpResponse patchSpec(String name, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return updateSpec(
                 parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
     /** Inserts an ISO into one of the VM's CD drives. The VM may be running. */
-    private HttpResponse insertIso(String name, String drive, HttpRequest request) {
-        QueryParameters.of(request);
-        return change(
+    private HttpResponse insertIso(String name, String driveName, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return updateSpec(
                 parseName(name),
-                CdromChange.read(drive, (HttpEntity.Strict) request.entity())::applyTo);
+                CdromChange.read(driveName, (HttpEntity.Strict) request.entity())::applyTo);
     }
 
-    private HttpResponse ejectIso(String name, String drive, HttpRequest request) {
-        QueryParameters.of(request);
-        return change(parseName(name), new CdromChange(drive, Optional.empty())::applyTo);
+    private HttpResponse ejectIso(String name, String driveName, HttpRequest request) {
+        QueryParameters.parseAndValidate(request);
+        return updateSpec(parseName(name), new CdromChange(driveName, Optional.empty())::applyTo);
     }
 
-    private HttpResponse change(VmName vm, UnaryOperator<VmSpec> update) {
+    private HttpResponse updateSpec(VmName vm, UnaryOperator<VmSpec> command) {
         caller.requireAccess(vm);
         var lookup = lookUpExisting(vm);
-        if (!lookup.current()) {
+        if (!lookup.isUpToDate()) {
             throw new ProblemException(ExceptionMapper.notResponding(new TimeoutException()));
         }
         var currentSpec = lookup.state().vm().spec();
         var desiredSpec =
                 ImageResolver.of(reader)
-                        .resolve(update.apply(currentSpec), Optional.of(currentSpec));
+                        .resolve(command.apply(currentSpec), Optional.of(currentSpec));
         caller.requirePermitted(
                 desiredSpec, Optional.of(currentSpec), caller.accessibleVms(reader));
         return changeHandler.apply(lookup.state(), desiredSpec);
     }
 
     private HttpResponse start(String name, HttpRequest request) {
-        var drive =
-                QueryParameters.of(request, "bootFrom")
+        var driveName =
+                QueryParameters.parseAndValidate(request, "bootFrom")
                         .text("bootFrom")
                         .map(QueryParameters::toDisplayText);
         refuseIfDiskIsInUse(parseName(name));
-        return change(
+        return submitAndRespond(
                 name,
-                drive.isPresent() ? new VmInput.StartFromCd(drive.get()) : new VmInput.Start());
+                driveName.isPresent() ? new VmInput.StartFromCd(driveName.get()) : new VmInput.Start());
     }
 
     /**
@@ -290,13 +290,13 @@ public final class VmResource {
     }
 
     private HttpResponse stop(String name, HttpRequest request) {
-        return change(
-                name, new VmInput.Stop(QueryParameters.of(request, "kill").flag("kill", false)));
+        return submitAndRespond(
+                name, new VmInput.Stop(QueryParameters.parseAndValidate(request, "kill").flag("kill", false)));
     }
 
     private HttpResponse reboot(String name, HttpRequest request) {
         var vm = parseName(name);
-        boolean kill = QueryParameters.of(request, "kill").flag("kill", false);
+        boolean kill = QueryParameters.parseAndValidate(request, "kill").flag("kill", false);
         var state = new VmReboot(vm, this::submit, () -> requireVm(vm)).run(kill);
         return Responses.json(202, VmView.of(vm, state, reader.view()));
     }
@@ -311,26 +311,26 @@ public final class VmResource {
                     Caller.forbidden(
                             "Deleting an adopted VM removes it from libvirt, which requires the admin role"));
         }
-        return change(
+        return submitAndRespond(
                 name,
-                new VmInput.Delete(QueryParameters.of(request, "force").flag("force", false)));
+                new VmInput.Delete(QueryParameters.parseAndValidate(request, "force").flag("force", false)));
     }
 
     private HttpResponse setProtectionLevel(String name, HttpRequest request) {
-        return change(
+        return submitAndRespond(
                 name,
                 new VmInput.SetProtectionLevel(
-                        QueryParameters.of(request, "level").choice("level", EnumChoice.LEVEL)));
+                        QueryParameters.parseAndValidate(request, "level").requiredChoice("level", EnumChoice.LEVEL)));
     }
 
     private HttpResponse switchover(String name, HttpRequest request) {
-        QueryParameters.of(request);
-        return change(name, new VmInput.Switchover());
+        QueryParameters.parseAndValidate(request);
+        return submitAndRespond(name, new VmInput.Switchover());
     }
 
     private HttpResponse migrate(String name, HttpRequest request) {
-        var to = QueryParameters.of(request, "to").text("to");
-        return change(
+        var to = QueryParameters.parseAndValidate(request, "to").text("to");
+        return submitAndRespond(
                 name,
                 new VmInput.Migrate(
                         reader.nodes().stream()
@@ -360,10 +360,10 @@ public final class VmResource {
                 TARGET_SERVER_HINT);
     }
 
-    private HttpResponse change(String name, VmInput.Request update) {
+    private HttpResponse submitAndRespond(String name, VmInput.Request command) {
         var vm = parseName(name);
         boolean killsGuest =
-                update.equals(new VmInput.Stop(true)) || update.equals(new VmInput.Delete(true));
+                command.equals(new VmInput.Stop(true)) || command.equals(new VmInput.Delete(true));
         var warnings =
                 reader.vms().stream()
                         .map(Present::vm)
@@ -375,7 +375,7 @@ public final class VmResource {
                                 "Powering off the VM aborts %s."
                                         .formatted(DiskJobConflicts.describeJobs(candidate)))
                         .toList();
-        var state = submit(vm, update);
+        var state = submit(vm, command);
         return Responses.json(202, VmView.of(vm, state, reader.view()).withWarnings(warnings));
     }
 
@@ -403,7 +403,7 @@ public final class VmResource {
     private static Optional<VmState> stateIfApplied(
             VmInput.Request request, EntityRequests.VmLookup lookup) {
         boolean isApplied =
-                lookup.current()
+                lookup.upToDate()
                         && lookup.state() instanceof Present present
                         && switch (request) {
                             case VmInput.Start _ -> present.vm().desired() == DesiredState.RUNNING;
@@ -419,7 +419,7 @@ public final class VmResource {
                                     VmInput.Revert _,
                                     VmInput.UndoRevert _,
                                     VmInput.StartFromCd _,
-                                    VmInput.HoldDisks _,
+                                    VmInput.BeginDiskJob _,
                                     VmInput.Delete _,
                                     VmInput.Switchover _ ->
                                     false;
@@ -430,7 +430,7 @@ public final class VmResource {
     private static boolean isOnOrMigratingTo(Present vm, ServerName to) {
         return vm.vm()
                 .migrationTarget()
-                .or(() -> RunRights.current(vm).map(RunRight::server))
+                .or(() -> ReplicaIds.current(vm).map(ReplicaId::server))
                 .filter(to::equals)
                 .isPresent();
     }
@@ -471,7 +471,7 @@ public final class VmResource {
                     "Retrying is safe: a VM that is already on the target server stays there";
             case VmInput.UndoRevert _ ->
                     "Do not retry without checking: a second undo returns to the reverted disks";
-            case VmInput.HoldDisks _ -> "Retrying is safe";
+            case VmInput.BeginDiskJob _ -> "Retrying is safe";
             case VmInput.Revert _ ->
                     "Do not retry without checking: a second revert discards what the VM wrote since the first";
             case VmInput.Switchover _ ->
@@ -484,18 +484,18 @@ public final class VmResource {
     /**
      * A VM that was found.
      *
-     * @param current whether the state is known to be up to date
+     * @param isUpToDate whether the state is known to be up to date
      */
-    private record ExistingVm(Present state, boolean current) {}
+    private record ExistingVm(Present state, boolean isUpToDate) {}
 
     Present requireVm(VmName vm) {
         return lookUpExisting(vm).state();
     }
 
     private ExistingVm lookUpExisting(VmName vm) {
-        var lookup = replyAwaiter.awaitOrNotResponding(entities.lookUp(vm));
+        var lookup = replyAwaiter.awaitOrThrowNotResponding(entities.lookUp(vm));
         if (lookup.state() instanceof Present present) {
-            return new ExistingVm(present, lookup.current());
+            return new ExistingVm(present, lookup.upToDate());
         }
         throw new ProblemException(notFound(vm));
     }

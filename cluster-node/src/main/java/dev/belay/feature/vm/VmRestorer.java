@@ -8,7 +8,7 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.http.ApiContext;
 import dev.belay.http.Caller;
-import dev.belay.http.Handlers;
+import dev.belay.http.HandlerGroup;
 import dev.belay.http.Problem;
 import dev.belay.http.ProblemException;
 import dev.belay.model.VmName;
@@ -39,12 +39,12 @@ public final class VmRestorer {
      * @param savedSpec the backup's specification, including the paths of the backup's disk images
      * @return a warning if the revert detaches disks
      */
-    public Optional<String> revert(VmState.Present vm, ObjectNode savedSpec, long restoredBytes) {
-        var currentSpec = vm.spec();
+    public Optional<String> revert(VmState.Present state, ObjectNode savedSpec, long restoredBytes) {
+        var currentSpec = state.spec();
         var spec =
                 revertedSpec(currentSpec, SpecBody.parse(jsonEntity(savedSpec)).specs().getFirst());
         requireSameDisksIfAdopted(currentSpec, spec);
-        creationHandler.pins().withPinned(List.of(spec), () -> commit(vm, spec, restoredBytes));
+        creationHandler.backupPins().withPinned(List.of(spec), () -> validateAndCommitRevert(state, spec, restoredBytes));
         return ReplacedDisks.detachWarning(currentSpec, spec);
     }
 
@@ -57,18 +57,18 @@ public final class VmRestorer {
         }
     }
 
-    private VmState commit(VmState.Present vm, VmSpec spec, long restoredBytes) {
-        var currentSpec = vm.spec();
+    private VmState validateAndCommitRevert(VmState.Present state, VmSpec spec, long restoredBytes) {
+        var currentSpec = state.spec();
         // Refuse before the preflight sends the specification to nodes that may not support it.
-        creationHandler.refuseConflicts(spec, List.of());
+        creationHandler.requireNoConflicts(spec, List.of());
         new HardwareResolver(creationHandler.reader()).requireSupported(spec);
         var preflight =
-                Handlers.start(() -> {
-                    new DiskPreflight(creationHandler).checkRevert(vm, spec, restoredBytes);
+                HandlerGroup.supplyAsync(() -> {
+                    new DiskPreflight(creationHandler).checkRevert(state, spec, restoredBytes);
                     return true;
                 });
         var validated = creationHandler.validate(spec, List.of());
-        Handlers.await(preflight);
+        HandlerGroup.await(preflight);
         return creationHandler
                 .sender()
                 .send(currentSpec.name(), new VmInput.Revert(validated.spec(), currentSpec));
@@ -77,10 +77,10 @@ public final class VmRestorer {
     /** Reattaches the disks that a stopped VM had before its last revert. */
     public VmView undoRevert(Vm vm, Optional<Vm> vmBeforeRevert) {
         var currentSpec = vm.spec();
-        var disks = ReplacedDisks.of(vm, vmBeforeRevert);
+        var disks = ReplacedDisks.requireDisksBeforeRevert(vm, vmBeforeRevert);
         var spec = revertedSpec(currentSpec, vmBeforeRevert.orElseThrow().spec());
         requireSameDisksIfAdopted(currentSpec, spec);
-        new DiskPreflight(creationHandler).requireIdle(currentSpec.name());
+        new DiskPreflight(creationHandler).requireNoDiskJob(currentSpec.name());
         var files = creationHandler.queries().diskFiles();
         ReplacedDisks.requireFiles(currentSpec.name(), disks, files);
         var state =
@@ -92,8 +92,8 @@ public final class VmRestorer {
     }
 
     /** Fails while a backup of the VM is in progress. */
-    public void requireIdle(VmName vm) {
-        new DiskPreflight(creationHandler).requireIdle(vm);
+    public void requireNoDiskJob(VmName vm) {
+        new DiskPreflight(creationHandler).requireNoDiskJob(vm);
     }
 
     /**
@@ -156,7 +156,7 @@ public final class VmRestorer {
                 .toList()
                 .forEach(disks::add);
         var hardware = currentSpec.hardware();
-        var desired =
+        var mergedSpec =
                 currentSpec
                         .withDisks(disks)
                         .withFirmware(savedSpec.firmware())
@@ -166,7 +166,7 @@ public final class VmRestorer {
                                         .withGenerationId(
                                                 hardware.generationId()
                                                         .map(_ -> UUID.randomUUID().toString())));
-        var resolved = DeviceIdentity.resolveForRevert(desired, currentSpec, savedSpec);
+        var resolved = DeviceIdentity.resolveForRevert(mergedSpec, currentSpec, savedSpec);
         return HardwareResolver.requireValidDevices(resolved, resolved);
     }
 

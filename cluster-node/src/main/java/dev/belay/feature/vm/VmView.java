@@ -10,7 +10,7 @@ import dev.belay.decision.status.Concern;
 import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
@@ -28,7 +28,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -123,10 +123,10 @@ public record VmView(
         return new VmView(
                 spec.name(),
                 Optional.of(vm.desired()),
-                VmExplanation.name(state),
+                VmExplanation.stateName(state),
                 VmExplanation.protection(state, cluster),
                 primary(state),
-                RunRights.secondary(state).map(RunRight::server),
+                ReplicaIds.secondary(state).map(ReplicaId::server),
                 vm.migrationTarget(),
                 progress(state, cluster),
                 DiskJobConflicts.describeBlockingJobs(state, cluster).map(TransferProgress::queued),
@@ -137,9 +137,9 @@ public record VmView(
                 VmExplanation.of(state, cluster),
                 vm.problem().map(Vm.Problem::description),
                 current,
-                spec.address(),
+                spec.firstAddress(),
                 vm.failoverCount(),
-                vm.failures(),
+                vm.consecutiveFailures(),
                 vm.deleting(),
                 Optional.of(spec),
                 List.of());
@@ -147,8 +147,8 @@ public record VmView(
 
     /** Adds a problem if the server reports that the VM's disk copies differ. */
     VmView withProblemsFrom(NodeReport report) {
-        return report.problems().stream()
-                .filter(concern -> concern.id().equals(Concern.copiesDifferId(name)))
+        return report.concerns().stream()
+                .filter(concern -> concern.id().equals(Concern.diskMismatchId(name)))
                 .findFirst()
                 .map(concern ->
                         withProblem(problem.or(() -> Optional.of(concern.title())))
@@ -181,7 +181,7 @@ public record VmView(
         return new VmView(
                 name,
                 Optional.empty(),
-                VmExplanation.name(state),
+                VmExplanation.stateName(state),
                 VmExplanation.protection(state, cluster),
                 Optional.empty(),
                 Optional.empty(),
@@ -204,13 +204,13 @@ public record VmView(
 
     private static Optional<ServerName> primary(Present state) {
         return switch (state) {
-            case Starting s -> Optional.of(s.runRight().server());
-            case Running s -> Optional.of(s.runRight().server());
-            case Pairing s -> Optional.of(s.runRight().server());
+            case Starting s -> Optional.of(s.replicaId().server());
+            case Running s -> Optional.of(s.replicaId().server());
+            case Pairing s -> Optional.of(s.replicaId().server());
             case Syncing s -> Optional.of(s.primary().server());
             case Lockstep s -> Optional.of(s.primary().server());
             case GoingSolo s -> Optional.of(s.winner().server());
-            case Stopping s -> Optional.of(s.runRight().server());
+            case Stopping s -> Optional.of(s.replicaId().server());
             // During a failover, it is unknown whether the lost server still runs the VM.
             case Stopped _, Waiting _, Placing _, FailingOver _, BackingOff _ -> Optional.empty();
         };

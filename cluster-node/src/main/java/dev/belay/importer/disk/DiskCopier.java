@@ -3,7 +3,7 @@ package dev.belay.importer.disk;
 import dev.belay.importer.ImportException;
 import dev.belay.input.FieldReader;
 import dev.belay.job.ProgressStream;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.DurableFile;
 import dev.belay.os.Tool;
 import dev.belay.qemu.host.QemuSettings;
@@ -35,9 +35,9 @@ final class DiskCopier {
     private final List<ImportPlan.Disk> disks;
     private final Path directory;
     private final ImportMonitor monitor;
-    private final ProgressStream listener;
+    private final ProgressStream progressStream;
     private long totalBytes;
-    private long startedStepBytes;
+    private long bytesOfStartedSteps;
     private volatile boolean copyFinished;
 
     DiskCopier(
@@ -46,32 +46,32 @@ final class DiskCopier {
             List<ImportPlan.Disk> disks,
             Path directory,
             ImportMonitor monitor,
-            ProgressStream listener) {
+            ProgressStream progressStream) {
         this.settings = settings;
         this.export = export;
         this.disks = disks;
         this.directory = directory;
         this.monitor = monitor;
-        this.listener = listener;
+        this.progressStream = progressStream;
     }
 
     void run() throws IOException {
         var checksums =
                 export.checksums(
                         disks.stream().flatMap(disk -> disk.source().files().stream()).toList());
-        monitor.supervise(Tool.STALL_TIMEOUT, this::copyAll, () -> verify(checksums));
+        monitor.supervise(Tool.STALL_TIMEOUT, this::copyAll, () -> verifyChecksums(checksums));
     }
 
-    private void verify(List<FileChecksum> checksums) throws IOException {
+    private void verifyChecksums(List<FileChecksum> checksums) throws IOException {
         long bytesToVerify =
                 checksums.stream().mapToLong(checksum -> checksum.file().length()).sum();
         var verified = new AtomicLong();
         for (var checksum : checksums) {
             checksum.verify(blockLength -> {
-                monitor.check();
+                monitor.checkNotAborted();
                 long bytesVerified = verified.addAndGet(blockLength);
                 if (copyFinished) {
-                    listener.reportBytes(MAX_PERCENT, bytesVerified, bytesToVerify);
+                    progressStream.reportBytes(MAX_PERCENT, bytesVerified, bytesToVerify);
                 }
             });
         }
@@ -91,13 +91,13 @@ final class DiskCopier {
                             yield copier.neededBytes();
                         }
                         case DiskSource.Packed packed -> 2 * packed.storedBytes();
-                        case DiskSource.Chunks _, DiskSource.Blank _ -> 0L;
+                        case DiskSource.XvaChunks _, DiskSource.Blank _ -> 0L;
                         case DiskSource.Missing(var error) -> throw error;
                     };
-            if (disk.source() instanceof DiskSource.Chunks(var name)
+            if (disk.source() instanceof DiskSource.XvaChunks(var name)
                     && xvaTargets.put(
                                     name,
-                                    new XvaDiskExtractor.Target(targetFile(disk), disk.size()))
+                                    new XvaDiskExtractor.Target(targetFile(disk), disk.sizeBytes()))
                             != null) {
                 throw new ImportException(
                         "The XVA attaches disk %s twice."
@@ -107,8 +107,8 @@ final class DiskCopier {
         }
         long archiveBytes = xvaTargets.isEmpty() ? 0 : Files.size(export.file());
         totalBytes += archiveBytes;
-        monitor.requireSpace(totalBytes);
-        monitor.check();
+        monitor.abortUnlessSpaceFor(totalBytes);
+        monitor.checkNotAborted();
         if (!xvaTargets.isEmpty()) {
             XvaDiskExtractor.extract(export.file(), xvaTargets, monitor, beginStep(archiveBytes));
         }
@@ -126,7 +126,7 @@ final class DiskCopier {
             }
         }
         DurableFile.force(directory);
-        DurableFile.force(VmExport.parent(directory));
+        DurableFile.force(VmExport.parentDirectory(directory));
         copyFinished = true;
     }
 
@@ -141,23 +141,23 @@ final class DiskCopier {
      * @param stepBytes the step's share of {@code totalBytes}
      */
     private DoubleConsumer beginStep(long stepBytes) {
-        long bytesBefore = startedStepBytes;
-        startedStepBytes += stepBytes;
+        long bytesBefore = bytesOfStartedSteps;
+        bytesOfStartedSteps += stepBytes;
         return fraction -> {
-            monitor.check();
-            var count = new ByteCount(bytesBefore + (long) (fraction * stepBytes), totalBytes);
-            listener.reportBytes(Math.min(MAX_PERCENT, count.percent()), count.done(), totalBytes);
+            monitor.checkNotAborted();
+            var byteProgress = new ByteProgress(bytesBefore + (long) (fraction * stepBytes), totalBytes);
+            progressStream.reportBytes(Math.min(MAX_PERCENT, byteProgress.percent()), byteProgress.done(), totalBytes);
         };
     }
 
     private void unpackAndCopy(ImportPlan.Disk disk, DiskSource.Packed packed) throws IOException {
-        var file = packed.parts().getFirst();
+        var firstPart = packed.chunks().getFirst();
         var unpackedFile = directory.resolve("unpacked");
         var progress = beginStep(packed.storedBytes());
         long packedLength = packed.length();
         try (var countingStream =
                         BoundedInputStream.builder()
-                                .setInputStream(FileSlice.concatenate(packed.parts()))
+                                .setInputStream(FileSlice.concatenate(packed.chunks()))
                                 .get();
                 InputStream in =
                         packed.gzip()
@@ -175,14 +175,14 @@ final class DiskCopier {
             out.setLength(offset);
         } catch (EOFException | ZipException e) {
             throw new ImportException(
-                    "%s is truncated or damaged: %s.".formatted(file.name(), e.getMessage()),
+                    "%s is truncated or damaged: %s.".formatted(firstPart.name(), e.getMessage()),
                     "Export or copy it again.");
         }
         var chain =
                 ImageChain.of(
                         settings,
                         new FileSlice(
-                                file.name(),
+                                firstPart.name(),
                                 unpackedFile,
                                 0,
                                 Files.size(unpackedFile),
@@ -192,8 +192,8 @@ final class DiskCopier {
                         Optional.empty());
         disk.validator().checkContent(disk.foreignDisk(), chain);
         var copier = ImageChainCopier.prepare(settings, chain, monitor, disk.validator()::warn);
-        monitor.requireSpace(copier.neededBytes());
-        monitor.check();
+        monitor.abortUnlessSpaceFor(copier.neededBytes());
+        monitor.checkNotAborted();
         copier.writeTo(targetFile(disk), beginStep(packed.storedBytes()));
         Files.delete(unpackedFile);
     }

@@ -18,19 +18,19 @@ sealed interface DiskSource {
      * A file that must be unpacked before QEMU can read it, because it is gzipped, split into parts
      * or stored as a sparse tar entry.
      */
-    record Packed(List<FileSlice> parts, boolean gzip, Optional<String> format)
+    record Packed(List<FileSlice> chunks, boolean gzip, Optional<String> format)
             implements DiskSource {
         long storedBytes() {
-            return parts.stream().mapToLong(FileSlice::storedBytes).sum();
+            return chunks.stream().mapToLong(FileSlice::storedBytes).sum();
         }
 
         long length() {
-            return parts.stream().mapToLong(FileSlice::length).sum();
+            return chunks.stream().mapToLong(FileSlice::length).sum();
         }
     }
 
     /** A disk that is stored as a directory of chunks in a XenServer export (XVA). */
-    record Chunks(String directory) implements DiskSource {}
+    record XvaChunks(String directory) implements DiskSource {}
 
     record Blank() implements DiskSource {}
 
@@ -45,8 +45,8 @@ sealed interface DiskSource {
         return switch (this) {
             case Image(var chain) ->
                     chain.layers().stream().flatMap(layer -> layer.files().stream()).toList();
-            case Packed packed -> packed.parts();
-            case Chunks _, Blank _, Missing _ -> List.of();
+            case Packed packed -> packed.chunks();
+            case XvaChunks _, Blank _, Missing _ -> List.of();
         };
     }
 
@@ -80,7 +80,7 @@ sealed interface DiskSource {
                         settings,
                         FileSlice.of(realPath),
                         format,
-                        new SourceDirectory(VmExport.parent(realPath)));
+                        new SourceDirectory(VmExport.parentDirectory(realPath)));
         validator.checkOverride(disk, image.chain(), tryResolve(settings, export, disk));
         return image;
     }
@@ -105,7 +105,7 @@ sealed interface DiskSource {
             case ForeignVm.BlankDisk _ -> new Blank();
             case ForeignVm.XvaChunks(var directory) ->
                     export.isXva() && disk.sizeBytes().isPresent()
-                            ? new Chunks(directory)
+                            ? new XvaChunks(directory)
                             : missing(export, disk, directory);
             case ForeignVm.ImageFile file -> fromFile(settings, export, disk, file, validator);
             case ForeignVm.ExternalDisk(var reference) ->
@@ -129,20 +129,20 @@ sealed interface DiskSource {
             ForeignVm.ImageFile file,
             ImportedDiskValidator validator)
             throws IOException {
-        var parts = export.findParts(file.reference());
-        if (parts.isEmpty()) {
+        var chunks = export.findChunks(file.reference());
+        if (chunks.isEmpty()) {
             return missing(export, disk, file.reference());
         }
-        validator.warnIfLengthDiffers(file, parts);
+        validator.warnIfLengthDiffers(file, chunks);
         var format =
                 file.format()
                         .or(() ->
                                 ImageChain.formatFromExtension(
                                         file.reference().replaceFirst("\\.gz$", "")));
-        if (file.gzip() || parts.size() > 1 || parts.getFirst().isSparse()) {
-            return new Packed(parts, file.gzip(), format);
+        if (file.gzip() || chunks.size() > 1 || chunks.getFirst().isSparse()) {
+            return new Packed(chunks, file.gzip(), format);
         }
-        var image = openImage(settings, parts.getFirst(), format, export.directory());
+        var image = openImage(settings, chunks.getFirst(), format, export.directory());
         int parentCount = image.chain().layers().size() - 1;
         if (parentCount < file.minParentCount()) {
             validator.warn(

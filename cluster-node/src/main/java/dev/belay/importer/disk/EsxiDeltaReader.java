@@ -67,23 +67,23 @@ final class EsxiDeltaReader {
 
     /** Passes each changed range of the disk to the sink. */
     void copyChanges(VhdxReader.Sink sink, DoubleConsumer progress) throws IOException {
-        var directory = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
+        var grainDirectory = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
         var table = ByteBuffer.allocate(GRAINS_PER_TABLE * entryBytes);
         var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
-        for (long firstTable = 0; firstTable < tableCount; firstTable += GRAINS_PER_TABLE) {
-            int count = (int) Math.min(GRAINS_PER_TABLE, tableCount - firstTable);
+        for (long batchStart = 0; batchStart < tableCount; batchStart += GRAINS_PER_TABLE) {
+            int batchSize = (int) Math.min(GRAINS_PER_TABLE, tableCount - batchStart);
             read(
-                    directoryStart + firstTable * entryBytes,
-                    directory.clear().limit(count * entryBytes));
-            for (int i = 0; i < count; i++) {
-                long location = tableLocation(readField(directory, i * entryBytes));
-                if (location != IN_PARENT) {
+                    directoryStart + batchStart * entryBytes,
+                    grainDirectory.clear().limit(batchSize * entryBytes));
+            for (int i = 0; i < batchSize; i++) {
+                long fileOffset = tableFileOffset(readField(grainDirectory, i * entryBytes));
+                if (fileOffset != IN_PARENT) {
                     copyGrains(
-                            read(location, table.clear()),
-                            (firstTable + i) * GRAINS_PER_TABLE * grainBytes,
+                            read(fileOffset, table.clear()),
+                            (batchStart + i) * GRAINS_PER_TABLE * grainBytes,
                             buffer,
                             sink);
-                    progress.accept((double) (firstTable + i + 1) / tableCount);
+                    progress.accept((double) (batchStart + i + 1) / tableCount);
                 }
             }
         }
@@ -93,35 +93,35 @@ final class EsxiDeltaReader {
      * Copies the grains of one table. Consecutive grains are copied together if they are also
      * adjacent in the file.
      */
-    private void copyGrains(ByteBuffer table, long start, byte[] buffer, VhdxReader.Sink sink)
+    private void copyGrains(ByteBuffer table, long tableDiskOffset, byte[] buffer, VhdxReader.Sink sink)
             throws IOException {
-        long count = Math.min(GRAINS_PER_TABLE, Math.ceilDiv(virtualSize - start, grainBytes));
+        long grainCount = Math.min(GRAINS_PER_TABLE, Math.ceilDiv(virtualSize - tableDiskOffset, grainBytes));
         int nextGrain = 0;
-        while (nextGrain < count) {
-            long offset = start + (long) nextGrain * grainBytes;
-            long location = grainLocation(table, nextGrain++);
-            if (location == IN_PARENT) {
+        while (nextGrain < grainCount) {
+            long diskOffset = tableDiskOffset + (long) nextGrain * grainBytes;
+            long fileOffset = grainFileOffset(table, nextGrain++);
+            if (fileOffset == IN_PARENT) {
                 continue;
             }
             int length = grainBytes;
-            while (nextGrain < count
+            while (nextGrain < grainCount
                     && length + grainBytes <= buffer.length
-                    && grainLocation(table, nextGrain)
-                            == (location == ZEROS ? ZEROS : location + length)) {
+                    && grainFileOffset(table, nextGrain)
+                            == (fileOffset == ZEROS ? ZEROS : fileOffset + length)) {
                 length += grainBytes;
                 nextGrain++;
             }
-            length = (int) Math.min(length, virtualSize - offset);
-            if (location == ZEROS) {
+            length = (int) Math.min(length, virtualSize - diskOffset);
+            if (fileOffset == ZEROS) {
                 Arrays.fill(buffer, 0, length, (byte) 0);
             } else {
-                read(location, ByteBuffer.wrap(buffer, 0, length));
+                read(fileOffset, ByteBuffer.wrap(buffer, 0, length));
             }
-            sink.write(offset, buffer, length);
+            sink.write(diskOffset, buffer, length);
         }
     }
 
-    private long tableLocation(long entry) {
+    private long tableFileOffset(long entry) {
         if (entry == 0) {
             return IN_PARENT;
         }
@@ -134,7 +134,7 @@ final class EsxiDeltaReader {
         return tablesStart + (entry & 0xffff_ffffL) * GRAINS_PER_TABLE * entryBytes;
     }
 
-    private long grainLocation(ByteBuffer table, int index) {
+    private long grainFileOffset(ByteBuffer table, int index) {
         long entry = readField(table, index * entryBytes);
         if (entry == 0) {
             return IN_PARENT;

@@ -28,12 +28,12 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
     static Map<String, ExpectedDigest> parseManifest(String manifest) {
         var digests = new HashMap<String, ExpectedDigest>();
         for (var line : manifest.replace("\ufeff", "").lines().map(String::strip).toList()) {
-            var fields = MANIFEST_LINE.matcher(line);
-            if (fields.matches()) {
+            var matcher = MANIFEST_LINE.matcher(line);
+            if (matcher.matches()) {
                 digests.put(
-                        fields.group(2),
+                        matcher.group(2),
                         new ExpectedDigest(
-                                fields.group(1), fields.group(3).toLowerCase(Locale.ROOT)));
+                                matcher.group(1), matcher.group(3).toLowerCase(Locale.ROOT)));
             } else if (!line.isEmpty()) {
                 throw new ImportException(
                         "The manifest (.mf) has an invalid line: '%s'."

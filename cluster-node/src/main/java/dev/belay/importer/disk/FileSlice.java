@@ -27,7 +27,7 @@ import org.apache.commons.io.input.BoundedInputStream;
  */
 record FileSlice(
         String name,
-        Path file,
+        Path path,
         long offset,
         long length,
         boolean isArchiveMember,
@@ -78,7 +78,7 @@ record FileSlice(
                 });
     }
 
-    private FileSlice slice(Path source, long start, long bytes) {
+    private FileSlice part(Path source, long start, long bytes) {
         return new FileSlice(name, source, start, bytes, true, List.of());
     }
 
@@ -86,14 +86,14 @@ record FileSlice(
         var zeros = Path.of("/dev/zero");
         var parts = new ArrayList<FileSlice>();
         long storedOffset = offset;
-        long end = 0;
+        long previousRangeEnd = 0;
         for (var range : dataRanges) {
-            parts.add(slice(zeros, 0, range.start() - end));
-            parts.add(slice(file, storedOffset, range.length()));
+            parts.add(part(zeros, 0, range.start() - previousRangeEnd));
+            parts.add(part(path, storedOffset, range.length()));
             storedOffset += range.length();
-            end = range.start() + range.length();
+            previousRangeEnd = range.start() + range.length();
         }
-        parts.add(slice(zeros, 0, length - end));
+        parts.add(part(zeros, 0, length - previousRangeEnd));
         return parts;
     }
 
@@ -102,12 +102,12 @@ record FileSlice(
             return concatenate(dataAndHoles());
         }
         return BoundedInputStream.builder()
-                .setInputStream(Channels.newInputStream(FileChannel.open(file).position(offset)))
+                .setInputStream(Channels.newInputStream(FileChannel.open(path).position(offset)))
                 .setMaxCount(length)
                 .get();
     }
 
-    byte[] head(int maxBytes) throws IOException {
+    byte[] readFirstBytes(int maxBytes) throws IOException {
         try (var in = open()) {
             return in.readNBytes(maxBytes);
         }
@@ -118,8 +118,8 @@ record FileSlice(
         var fileOptions =
                 StoredJson.MAPPER
                         .createObjectNode()
-                        .put("driver", Files.isRegularFile(file) ? "file" : "host_device")
-                        .put("filename", file.toString());
+                        .put("driver", Files.isRegularFile(path) ? "file" : "host_device")
+                        .put("filename", path.toString());
         return isArchiveMember
                 ? fileOptions
                         .objectNode()

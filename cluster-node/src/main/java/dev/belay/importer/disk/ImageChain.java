@@ -110,7 +110,7 @@ record ImageChain(List<Layer> layers) {
                                 file,
                                 file.name(),
                                 layerFormat,
-                                vhdx.size(),
+                                vhdx.diskSize(),
                                 new TreeMap<>(Map.of(0L, file)),
                                 true));
                 var parentFile =
@@ -127,10 +127,10 @@ record ImageChain(List<Layer> layers) {
         JsonNode expectedContentId = MissingNode.getInstance();
         while (true) {
             var descriptor = readVmdkDescriptor(file, layerFormat);
-            rejectDefect(file, descriptor.flatMap(VmdkDescriptor::defect));
+            throwIfDefective(file, descriptor.flatMap(VmdkDescriptor::defect));
             var info = queryImageInfo(settings, file, layerFormat);
             long size = info.path("virtual-size").asLong();
-            rejectDefect(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(size)));
+            throwIfDefective(file, descriptor.flatMap(vmdk -> vmdk.sizeDefect(size)));
             var details = info.at("/format-specific/data");
             if (!expectedContentId.isMissingNode()
                     && !expectedContentId.equals(details.path("cid"))) {
@@ -139,7 +139,7 @@ record ImageChain(List<Layer> layers) {
             expectedContentId = details.path("parent-cid");
             var parentName =
                     descriptor
-                            .flatMap(VmdkDescriptor::parent)
+                            .flatMap(VmdkDescriptor::parentPath)
                             .orElse(info.path("backing-filename").asText());
             boolean isDelta = !parentName.isEmpty() && isEsxiDelta(details);
             layers.add(
@@ -153,7 +153,7 @@ record ImageChain(List<Layer> layers) {
             if (parentName.isEmpty()) {
                 return new ImageChain(layers);
             }
-            reference = file.file().resolveSibling(parentName).normalize().toString();
+            reference = file.path().resolveSibling(parentName).normalize().toString();
             file = findParent(file, List.of(parentName), allowedDirectory, layers.size());
             var declaredFormat =
                     Optional.ofNullable(info.path("backing-filename-format").textValue())
@@ -170,11 +170,11 @@ record ImageChain(List<Layer> layers) {
     private static Optional<VmdkDescriptor> readVmdkDescriptor(FileSlice file, String format)
             throws IOException {
         return format.equals("vmdk")
-                ? Optional.of(new VmdkDescriptor(file.head(VmdkDescriptor.MAX_BYTES)))
+                ? Optional.of(new VmdkDescriptor(file.readFirstBytes(VmdkDescriptor.MAX_BYTES)))
                 : Optional.empty();
     }
 
-    private static void rejectDefect(FileSlice file, Optional<VmdkDescriptor.Defect> defect) {
+    private static void throwIfDefective(FileSlice file, Optional<VmdkDescriptor.Defect> defect) {
         if (defect.isPresent()) {
             throw new ImportException(
                     file.name() + " " + defect.get().cause(), defect.get().remedy());
@@ -194,18 +194,18 @@ record ImageChain(List<Layer> layers) {
     }
 
     private static String probeFormat(FileSlice file) throws IOException {
-        var head = new String(file.head(512), ISO_8859_1);
+        var header = new String(file.readFirstBytes(512), ISO_8859_1);
         return Map.of("QFI\u00fb", "qcow2", "KDMV", "vmdk", "vhdxfile", "vhdx", "conectix", "vpc")
                 .entrySet()
                 .stream()
-                .filter(magic -> head.startsWith(magic.getKey()))
+                .filter(magic -> header.startsWith(magic.getKey()))
                 .map(Map.Entry::getValue)
                 .findFirst()
                 .orElse("raw");
     }
 
     private static VhdxReader readVhdx(FileSlice file) throws IOException {
-        try (var channel = FileChannel.open(file.file())) {
+        try (var channel = FileChannel.open(file.path())) {
             var vhdx = new VhdxReader(channel, file.name());
             if (vhdx.sectorSize() != 512) {
                 throw new ImportException(
@@ -234,7 +234,7 @@ record ImageChain(List<Layer> layers) {
             var reference = parentPath.substring(parentPath.lastIndexOf('\\') + 1);
             var match =
                     directory.isPresent()
-                            ? directory.get().find(reference, VmExport.parent(child.file()))
+                            ? directory.get().find(reference, VmExport.parentDirectory(child.path()))
                             : Optional.<Path>empty();
             if (match.isPresent()) {
                 return FileSlice.of(match.get());
@@ -259,7 +259,7 @@ record ImageChain(List<Layer> layers) {
         // QEMU ignores the parent of a differencing VHD, and would return zeros for the parent's
         // data.
         if (format.equals("vpc")
-                && ImageContent.of(file.head(ImageContent.HEAD_BYTES), "")
+                && ImageContent.of(file.readFirstBytes(ImageContent.HEAD_BYTES), "")
                         instanceof ImageContent.DifferencingVhd) {
             throw new ImportException(
                     "%s is a differencing VHD, which cannot be imported.".formatted(file.name()),
@@ -323,7 +323,7 @@ record ImageChain(List<Layer> layers) {
             var isSameFile =
                     file.isArchiveMember()
                             ? name.startsWith("json:")
-                            : name.equals(file.file().toString());
+                            : name.equals(file.path().toString());
             var extentFile = isSameFile ? file : resolveExtent(file, name, allowedDirectory);
             boolean isFlat = Set.of("FLAT", "VMFS").contains(extent.path("format").asText());
             if (isFlat && extentFile.length() < extent.path("virtual-size").asLong()) {
@@ -338,7 +338,7 @@ record ImageChain(List<Layer> layers) {
     private static FileSlice resolveExtent(
             FileSlice file, String name, Optional<SourceDirectory> allowedDirectory)
             throws IOException {
-        var directory = allowedDirectory.orElse(new SourceDirectory(file.file()));
+        var directory = allowedDirectory.orElse(new SourceDirectory(file.path()));
         if (allowedDirectory.isEmpty()
                 || !name.startsWith("/")
                 || !Path.of(name).toRealPath().startsWith(directory.root())

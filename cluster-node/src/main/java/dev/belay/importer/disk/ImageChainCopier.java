@@ -50,11 +50,11 @@ final class ImageChainCopier {
             throws IOException {
         var copier = new ImageChainCopier(settings, chain, monitor);
         copier.requireSuccess(
-                BlockMap.read(
+                BlockMap.forEachDataRange(
                         settings,
                         List.of(copier.qemuFilename()),
                         range -> copier.measureRange(range, warningListener),
-                        _ -> monitor.check()));
+                        _ -> monitor.checkNotAborted()));
         return copier;
     }
 
@@ -105,7 +105,7 @@ final class ImageChainCopier {
     }
 
     void writeTo(Path target, DoubleConsumer progress) throws IOException {
-        double total = (double) Math.max(1, neededBytes());
+        double totalWorkBytes = (double) Math.max(1, neededBytes());
         long baseBytes = neededBytes() - totalBytes(deltas);
         Files.createFile(target);
         var command =
@@ -113,39 +113,39 @@ final class ImageChainCopier {
                         .withLowPriority()
                         .withoutSmallHoles()
                         .withDirectWrites(DiskFiles.supportsDirectIo(target))
-                        .with("-O", "raw", qemuFilename(), target.toString());
+                        .withArgs("-O", "raw", qemuFilename(), target.toString());
         requireSuccess(
                 command.toTool()
-                        .run(status -> progress.accept(status.processedBytes(baseBytes) / total)));
+                        .run(status -> progress.accept(status.processedBytes(baseBytes) / totalWorkBytes)));
         long bytesDone = baseBytes;
         for (var delta : deltas.reversed()) {
-            try (var raw = new RawDiskWriter(target, monitor)) {
-                raw.setLength(delta.size());
-                for (var extent : delta.extents().entrySet()) {
+            try (var writer = new RawDiskWriter(target, monitor)) {
+                writer.setLength(delta.size());
+                for (var offsetAndSlice : delta.extents().entrySet()) {
                     long bytesBefore = bytesDone;
-                    var file = extent.getValue();
+                    var slice = offsetAndSlice.getValue();
                     applyDelta(
-                            file,
+                            slice,
                             delta.format(),
                             (offset, data, length) ->
-                                    raw.write(extent.getKey() + offset, data, length),
+                                    writer.write(offsetAndSlice.getKey() + offset, data, length),
                             fraction ->
                                     progress.accept(
-                                            (bytesBefore + fraction * file.length()) / total));
-                    bytesDone += file.length();
+                                            (bytesBefore + fraction * slice.length()) / totalWorkBytes));
+                    bytesDone += slice.length();
                 }
             }
         }
     }
 
     private static void applyDelta(
-            FileSlice file, String format, VhdxReader.Sink sink, DoubleConsumer progress)
+            FileSlice slice, String format, VhdxReader.Sink sink, DoubleConsumer progress)
             throws IOException {
-        try (var channel = FileChannel.open(file.file())) {
+        try (var channel = FileChannel.open(slice.path())) {
             if (format.equals("vhdx")) {
-                new VhdxReader(channel, file.name()).copyChanges(sink, progress);
+                new VhdxReader(channel, slice.name()).copyChanges(sink, progress);
             } else {
-                new EsxiDeltaReader(channel, file.name()).copyChanges(sink, progress);
+                new EsxiDeltaReader(channel, slice.name()).copyChanges(sink, progress);
             }
         }
     }

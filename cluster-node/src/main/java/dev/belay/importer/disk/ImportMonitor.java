@@ -43,7 +43,7 @@ public final class ImportMonitor {
     }
 
     /** Throws if the import has been aborted. Each call also resets the stall timeout. */
-    public void check() {
+    public void checkNotAborted() {
         lastProgress = TimeMark.now();
         if (failure.isDone()) {
             throw failure.join();
@@ -54,7 +54,7 @@ public final class ImportMonitor {
      * Aborts the import unless there is space for this many more bytes. This is also called with 0
      * during the copy, because the final size of a compressed disk is unknown.
      */
-    void requireSpace(long bytes) {
+    void abortUnlessSpaceFor(long bytes) {
         long freeBytes = freeSpace.applyAsLong(directory);
         if (freeBytes - RESERVED_BYTES < bytes) {
             abort(
@@ -64,14 +64,14 @@ public final class ImportMonitor {
                                             bytes == 0
                                                     ? "are not completely unpacked"
                                                     : "need %d MiB".formatted(bytes >> 20),
-                                            VmExport.parent(directory),
+                                            VmExport.parentDirectory(directory),
                                             freeBytes >> 20,
                                             RESERVED_BYTES >> 20),
                             "Free up space, or import on another server."));
         }
     }
 
-    /** A blocking task, which must call {@link #check} regularly. */
+    /** A blocking task, which must call {@link #checkNotAborted} regularly. */
     interface Task {
         void run() throws IOException;
     }
@@ -82,7 +82,7 @@ public final class ImportMonitor {
      * caller would hold up other queued jobs.
      */
     void supervise(Duration stallTimeout, Task... tasks) {
-        check();
+        checkNotAborted();
         var threads =
                 Stream.of(tasks)
                         .map(task -> Threads.daemon("import-copy").start(() -> run(task)))
@@ -90,7 +90,7 @@ public final class ImportMonitor {
         try {
             for (var thread : threads) {
                 while (!failure.isDone() && !thread.join(POLL_INTERVAL)) {
-                    requireSpace(0);
+                    abortUnlessSpaceFor(0);
                     if (lastProgress.isOlderThan(stallTimeout)) {
                         abort(
                                 new ImportException(
@@ -108,7 +108,7 @@ public final class ImportMonitor {
             Thread.currentThread().interrupt();
             abort(new ImportException("The import was interrupted.", "Start it again."));
         }
-        check();
+        checkNotAborted();
     }
 
     private void run(Task task) {

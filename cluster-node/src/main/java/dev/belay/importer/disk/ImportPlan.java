@@ -43,14 +43,14 @@ public final class ImportPlan {
     /**
      * A disk to import.
      *
-     * @param size the virtual size in bytes; 0 if it is not known until the file is unpacked
+     * @param sizeBytes the virtual size in bytes; 0 if it is not known until the file is unpacked
      */
     record Disk(
             VmName vm,
             DiskSpec spec,
             ForeignVm.Disk foreignDisk,
             DiskSource source,
-            long size,
+            long sizeBytes,
             ImportedDiskValidator validator) {}
 
     private ImportPlan(QemuSettings settings, VmExport export, List<VmMapping> vms) {
@@ -74,7 +74,7 @@ public final class ImportPlan {
         }
         var export = VmExport.open(path);
         var plan =
-                new ImportPlan(settings, export, VmMapping.ofAll(export.vms(), options, bridges));
+                new ImportPlan(settings, export, VmMapping.ofAll(export.parseVms(), options, bridges));
         var diskIds =
                 plan.vms.stream()
                         .flatMap(vm -> vm.sourceDisks().stream())
@@ -118,17 +118,17 @@ public final class ImportPlan {
                         ? DiskSource.fromUserPath(
                                 settings, export, disk, override.get(), validatorFor(vm))
                         : DiskSource.resolve(settings, export, disk, validatorFor(vm));
-        long size =
+        long sizeBytes =
                 source instanceof DiskSource.Image image
                         ? image.chain().top().size()
                         : disk.sizeBytes().orElse(0L);
-        if (size > Amounts.MAX_DISK_MIB * MIB
-                || (size <= 0 && source instanceof DiskSource.Image)) {
+        if (sizeBytes > Amounts.MAX_DISK_MIB * MIB
+                || (sizeBytes <= 0 && source instanceof DiskSource.Image)) {
             throw new ImportException(
                     "Disk %s has %d MiB, but a disk must have 1 to %d MiB."
                             .formatted(
                                     FieldReader.toDisplayText(disk.id()),
-                                    size / MIB,
+                                    sizeBytes / MIB,
                                     Amounts.MAX_DISK_MIB),
                     "Remove the disk from the VM, and export it again.");
         }
@@ -136,7 +136,7 @@ public final class ImportPlan {
             validatorFor(vm).checkContent(disk, chain);
         }
         validatorFor(vm).registerUse(disk, source);
-        disks.add(new Disk(vm.name(), vm.disks().get(index), disk, source, size, validatorFor(vm)));
+        disks.add(new Disk(vm.name(), vm.disks().get(index), disk, source, sizeBytes, validatorFor(vm)));
     }
 
     /**
@@ -168,14 +168,14 @@ public final class ImportPlan {
      * its size.
      */
     public VmSpec preview(VmMapping vm) {
-        return withDisks(
+        return specWithDisks(
                 vm,
                 disk -> {
-                    var sizedDisk = disk.spec().withSizeMiB(toMiB(disk.size()));
+                    var sizedDisk = disk.spec().withSizeMiB(toMiB(disk.sizeBytes()));
                     return switch (disk.source()) {
                         case DiskSource.Image _, DiskSource.Packed _ ->
                                 sizedDisk.withPath(disk.source().files().getFirst().name());
-                        case DiskSource.Chunks(var directory) ->
+                        case DiskSource.XvaChunks(var directory) ->
                                 sizedDisk.withPath(
                                         FileSlice.toDisplayText(export.file() + "/" + directory));
                         case DiskSource.Blank _, DiskSource.Missing _ -> sizedDisk;
@@ -187,13 +187,13 @@ public final class ImportPlan {
      * Returns the specification with empty disks, so that it can be validated before anything is
      * copied.
      */
-    public VmSpec withEmptyDisks(VmMapping vm) {
-        return withDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.size()))));
+    public VmSpec specWithEmptyDisks(VmMapping vm) {
+        return specWithDisks(vm, disk -> disk.spec().withSizeMiB(Math.max(1, toMiB(disk.sizeBytes()))));
     }
 
-    /** Returns the final specification, whose disks refer to the files written by {@link #copy}. */
-    public VmSpec withCopiedDisks(VmMapping vm, Path directory) {
-        return withDisks(
+    /** Returns the final specification, whose disks refer to the files written by {@link #copyDisks}. */
+    public VmSpec specWithCopiedDisks(VmMapping vm, Path directory) {
+        return specWithDisks(
                 vm,
                 disk -> {
                     var file = targetFile(directory, disk);
@@ -205,7 +205,7 @@ public final class ImportPlan {
                 });
     }
 
-    private VmSpec withDisks(VmMapping vm, Function<Disk, DiskSpec> diskMapper) {
+    private VmSpec specWithDisks(VmMapping vm, Function<Disk, DiskSpec> diskMapper) {
         return vm.spec()
                 .withDisks(
                         disks.stream()
@@ -226,7 +226,7 @@ public final class ImportPlan {
      * Writes each disk to a raw file and flushes it. On failure, the caller must delete the
      * directory.
      */
-    void copy(Path directory, ImportMonitor monitor, ProgressStream listener) throws IOException {
-        new DiskCopier(settings, export, disks, directory, monitor, listener).run();
+    void copyDisks(Path directory, ImportMonitor monitor, ProgressStream progress) throws IOException {
+        new DiskCopier(settings, export, disks, directory, monitor, progress).run();
     }
 }

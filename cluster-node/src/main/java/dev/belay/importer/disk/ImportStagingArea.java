@@ -46,10 +46,10 @@ public final class ImportStagingArea {
     private final BulkQueue bulkQueue;
     private final Path root;
     private final ToLongFunction<Path> freeSpace;
-    private final Set<Path> activeDirectories = new HashSet<>();
+    private final Set<Path> reservedDirectories = new HashSet<>();
 
-    /** Accessed only by the thread that calls {@link #sweep}. */
-    private final Map<Path, Long> unneededSince = new HashMap<>();
+    /** Accessed only by the thread that calls {@link #deleteUnneededDirectories}. */
+    private final Map<Path, Long> unneededSinceNanos = new HashMap<>();
 
     public ImportStagingArea(NodeSettings nodeSettings, BulkQueue bulkQueue) {
         this(nodeSettings.qemu(), bulkQueue, directory -> directory.toFile().getUsableSpace());
@@ -93,42 +93,42 @@ public final class ImportStagingArea {
     }
 
     /** Waits for a slot in this server's queue of bulk jobs, and then copies the disks. */
-    public void copy(
+    public void copyDisks(
             ImportPlan plan, Path directory, ImportMonitor monitor, ProgressStream listener)
             throws IOException {
         try (var _ =
-                bulkQueue.enter(
+                bulkQueue.acquire(
                         BulkQueue.Urgency.BACKGROUND,
                         plan.vms().getFirst().spec().priority(),
                         "imports",
                         runningJobs -> {
-                            monitor.check();
+                            monitor.checkNotAborted();
                             listener.reportWaiting(runningJobs);
                         })) {
             listener.reportPercent(0);
-            plan.copy(directory, monitor, listener);
+            plan.copyDisks(directory, monitor, listener);
         }
     }
 
     /** Reserves the path of a new staging directory, without creating the directory. */
     public synchronized Path reserveDirectory() {
-        if (activeDirectories.size() >= MAX_CONCURRENT_IMPORTS) {
+        if (reservedDirectories.size() >= MAX_CONCURRENT_IMPORTS) {
             throw ProblemException.conflict(
                     "Server %s already has %d running or queued imports. Nothing was changed."
                             .formatted(settings.serverName(), MAX_CONCURRENT_IMPORTS),
                     "Try again when one has finished.");
         }
         var directory = root.resolve(UUID.randomUUID().toString());
-        activeDirectories.add(directory);
+        reservedDirectories.add(directory);
         return directory;
     }
 
     public synchronized void releaseDirectory(Path directory) {
-        activeDirectories.remove(directory);
+        reservedDirectories.remove(directory);
     }
 
-    private synchronized boolean isActive(Path directory) {
-        return activeDirectories.contains(directory);
+    private synchronized boolean isReserved(Path directory) {
+        return reservedDirectories.contains(directory);
     }
 
     /**
@@ -137,21 +137,21 @@ public final class ImportStagingArea {
      *
      * @param neededFiles supplies the image files that VMs still need in order to start
      */
-    public void sweep(Supplier<List<String>> neededFiles, long nowNanos) {
+    public void deleteUnneededDirectories(Supplier<List<String>> neededFiles, long nowNanos) {
         if (!Files.isDirectory(root)) {
             return;
         }
         try (var directories =
                 Files.newDirectoryStream(root, "????????-????-????-????-????????????")) {
             for (var directory : directories) {
-                if (isActive(directory)
+                if (isReserved(directory)
                         || neededFiles.get().stream()
                                 .anyMatch(file -> file.startsWith(directory + "/"))) {
-                    unneededSince.remove(directory);
-                } else if (nowNanos - unneededSince.computeIfAbsent(directory, _ -> nowNanos)
+                    unneededSinceNanos.remove(directory);
+                } else if (nowNanos - unneededSinceNanos.computeIfAbsent(directory, _ -> nowNanos)
                         > CLEANUP_GRACE_PERIOD.toNanos()) {
                     Directories.delete(directory);
-                    unneededSince.remove(directory);
+                    unneededSinceNanos.remove(directory);
                     log.info("Removed {}, which no VM needs", directory);
                 }
             }

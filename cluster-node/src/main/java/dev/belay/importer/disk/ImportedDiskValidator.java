@@ -49,8 +49,8 @@ final class ImportedDiskValidator {
     void registerUse(ForeignVm.Disk disk, DiskSource source) {
         if (source instanceof DiskSource.Image(var chain)) {
             for (var layer : chain.layers()) {
-                var parent = Optional.of(layer.reference()).filter(_ -> !layer.equals(chain.top()));
-                layer.files().forEach(file -> registerUse(file, new FileUse(disk.id(), parent)));
+                var parentReference = Optional.of(layer.reference()).filter(_ -> !layer.equals(chain.top()));
+                layer.files().forEach(file -> registerUse(file, new FileUse(disk.id(), parentReference)));
             }
         } else {
             source.files()
@@ -106,7 +106,7 @@ final class ImportedDiskValidator {
      * not trusted to select the format, because the guest may have written it.
      */
     private void checkForImageHeader(ForeignVm.Disk disk, FileSlice file) throws IOException {
-        var content = ImageContent.of(file.head(ImageContent.HEAD_BYTES), file.name());
+        var content = ImageContent.of(file.readFirstBytes(ImageContent.HEAD_BYTES), file.name());
         if (content instanceof ImageContent.Unrecognized) {
             return;
         }
@@ -119,7 +119,7 @@ final class ImportedDiskValidator {
         } else {
             message += content instanceof ImageContent.Qcow2 ? "a qcow2 image." : "a VHD image.";
         }
-        if (Files.isRegularFile(file.file())
+        if (Files.isRegularFile(file.path())
                 && ImageChain.formatFromExtension(file.name()).isEmpty()) {
             throw new ImportException(
                     message,
@@ -165,7 +165,7 @@ final class ImportedDiskValidator {
         } else if (disk.location() instanceof ForeignVm.ImageFile declaredFile
                 && (declaredFile.minParentCount() > 0
                         || declaredFile.reference().matches("(?i).*(-\\d{6}\\.vmdk|\\.avhdx?)"))
-                && !declaredFile.reference().endsWith(String.valueOf(file.file().getFileName()))) {
+                && !declaredFile.reference().endsWith(String.valueOf(file.path().getFileName()))) {
             warn(
                     "Disk %s was running on the snapshot '%s'. The changes in it are left out, unless %s includes them."
                             .formatted(
@@ -179,8 +179,8 @@ final class ImportedDiskValidator {
      * Most image formats do not record the sector size. It is inferred from the offset of the GPT
      * header, which is always in the second sector.
      */
-    void warnIfPartitionedFor4kSectors(ForeignVm.Disk disk, Path raw) throws IOException {
-        var head = new String(FileSlice.of(raw).head(8192), ISO_8859_1);
+    void warnIfPartitionedFor4kSectors(ForeignVm.Disk disk, Path rawFile) throws IOException {
+        var head = new String(FileSlice.of(rawFile).readFirstBytes(8192), ISO_8859_1);
         if (head.startsWith("EFI PART", 4096) && !head.startsWith("EFI PART", 512)) {
             warn(
                     "Disk %s is partitioned for 4 KiB sectors, but Belay's disks have 512 bytes, so the guest will not find its partitions."

@@ -39,10 +39,10 @@ final class RawDiskWriter implements AutoCloseable {
      * must not write the same range twice.
      */
     void write(long offset, byte[] data, int length) throws IOException {
-        monitor.check();
+        monitor.checkNotAborted();
         for (int position = 0; position < length; position += BLOCK_BYTES) {
             int size = Math.min(BLOCK_BYTES, length - position);
-            if (!isZero(data, position, size) || hasData(offset + position, size)) {
+            if (!isZero(data, position, size) || hasExistingData(offset + position, size)) {
                 file.seek(offset + position);
                 file.write(data, position, size);
                 unflushedBytes += size;
@@ -50,12 +50,12 @@ final class RawDiskWriter implements AutoCloseable {
         }
         if (unflushedBytes >= FLUSH_INTERVAL_BYTES) {
             unflushedBytes = 0;
-            monitor.requireSpace(0);
+            monitor.abortUnlessSpaceFor(0);
             file.getChannel().force(false);
         }
     }
 
-    private boolean hasData(long offset, int length) throws IOException {
+    private boolean hasExistingData(long offset, int length) throws IOException {
         if (offset >= initialLength) {
             return false;
         }

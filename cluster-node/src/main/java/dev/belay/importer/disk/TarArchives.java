@@ -38,25 +38,25 @@ final class TarArchives {
 
     private TarArchives() {}
 
-    static boolean isArchive(byte[] head) {
-        return isGzip(head)
-                || isZstd(head)
-                || TarArchiveInputStream.matches(head, head.length)
+    static boolean isArchive(byte[] firstBytes) {
+        return isGzip(firstBytes)
+                || isZstd(firstBytes)
+                || TarArchiveInputStream.matches(firstBytes, firstBytes.length)
                 // XenServer writes headers without the ustar magic.
-                || new String(head, ISO_8859_1).startsWith("ova.xml\0");
+                || new String(firstBytes, ISO_8859_1).startsWith("ova.xml\0");
     }
 
-    static boolean isGzip(byte[] head) {
-        return GzipCompressorInputStream.matches(head, head.length);
+    static boolean isGzip(byte[] firstBytes) {
+        return GzipCompressorInputStream.matches(firstBytes, firstBytes.length);
     }
 
-    static boolean isZstd(byte[] head) {
-        return ZstdUtils.matches(head, head.length);
+    static boolean isZstd(byte[] firstBytes) {
+        return ZstdUtils.matches(firstBytes, firstBytes.length);
     }
 
     /** Returns the regular files in an uncompressed tar file, by name. Reads only the headers. */
-    static Map<String, FileSlice> members(Path file) throws IOException {
-        var members = new LinkedHashMap<String, FileSlice>();
+    static Map<String, FileSlice> listFiles(Path file) throws IOException {
+        var filesByName = new LinkedHashMap<String, FileSlice>();
         try (var channel = new ReadLimitedChannel(FileChannel.open(file));
                 var tar = new TarFile(channel)) {
             for (var entry : tar.getEntries()) {
@@ -66,7 +66,7 @@ final class TarArchives {
                 }
                 if (isRegularFile(entry)) {
                     // As in tar, a member that was appended later replaces the earlier one.
-                    members.put(
+                    filesByName.put(
                             normalizeName(entry.getName()),
                             new FileSlice(
                                     FileSlice.toDisplayText(
@@ -91,7 +91,7 @@ final class TarArchives {
                                     FileSlice.toDisplayText(String.valueOf(e.getMessage()))),
                     "If tar can extract it, import the extracted .ovf file. Otherwise, export or copy it again.");
         }
-        return members;
+        return filesByName;
     }
 
     /**
@@ -140,16 +140,16 @@ final class TarArchives {
 
         SequentialReader(Path file) throws IOException {
             this.file = file;
-            var head = FileSlice.of(file).head(8);
+            var firstBytes = FileSlice.of(file).readFirstBytes(8);
             this.channel = FileChannel.open(file);
             try {
                 var raw = new BufferedInputStream(Channels.newInputStream(channel), BUFFER_BYTES);
                 this.tar =
                         new TarArchiveInputStream(
                                 limitReads(
-                                        isGzip(head)
+                                        isGzip(firstBytes)
                                                 ? new GZIPInputStream(raw, BUFFER_BYTES)
-                                                : isZstd(head)
+                                                : isZstd(firstBytes)
                                                         ? new ZstdCompressorInputStream(raw)
                                                         : raw));
             } catch (IOException e) {
@@ -171,7 +171,7 @@ final class TarArchives {
         }
 
         /** Returns the next file. The content of the previous file must have been read. */
-        Optional<TarArchiveEntry> next() {
+        Optional<TarArchiveEntry> nextFile() {
             remainingReadBudget = MAX_HEADER_BYTES;
             try {
                 var entry = tar.getNextEntry();

@@ -52,7 +52,7 @@ final class VhdxReader {
     private final Range blockTable;
     private final int blockSize;
     private final int sectorSize;
-    private final long size;
+    private final long diskSize;
     private final Map<String, String> parentLocator;
 
     private record Range(long offset, long length) {}
@@ -72,7 +72,7 @@ final class VhdxReader {
                             .formatted(displayName),
                     "Shut the VM down in Hyper-V, and export it again.");
         }
-        dataWriteGuid = guid(header, 32);
+        dataWriteGuid = readGuid(header, 32);
         var regionTable =
                 readIfValid(192 * KIB, TABLE_BYTES, "regi")
                         .or(() -> readIfValid(256 * KIB, TABLE_BYTES, "regi"))
@@ -86,14 +86,14 @@ final class VhdxReader {
         blockSize = parameters.getInt(0);
         sectorSize =
                 read(metadataOffset + requireEntry(items, SECTOR_SIZE_GUID).offset(), 4).getInt(0);
-        size = read(metadataOffset + requireEntry(items, DISK_SIZE_GUID).offset(), 8).getLong(0);
+        diskSize = read(metadataOffset + requireEntry(items, DISK_SIZE_GUID).offset(), 8).getLong(0);
         if (Integer.bitCount(blockSize) != 1
                 || blockSize < MIB
                 || blockSize > 256 * MIB
                 || (sectorSize != 512 && sectorSize != 4096)
-                || size <= 0
-                || size > MAX_DISK_BYTES
-                || size % sectorSize != 0) {
+                || diskSize <= 0
+                || diskSize > MAX_DISK_BYTES
+                || diskSize % sectorSize != 0) {
             throw damagedFileError("its size, block size or sector size is invalid");
         }
         boolean hasParent = (parameters.getInt(4) & 2) != 0;
@@ -138,7 +138,7 @@ final class VhdxReader {
         var entries = new HashMap<String, Range>();
         for (int position = firstOffset; position < firstOffset + 32 * count; position += 32) {
             entries.put(
-                    guid(bytes, position),
+                    readGuid(bytes, position),
                     new Range(
                             hasLongOffsets
                                     ? bytes.getLong(position + 16)
@@ -159,22 +159,22 @@ final class VhdxReader {
         if (count > MAX_LOCATOR_ENTRIES) {
             throw damagedFileError("its parent locator has too many entries");
         }
-        var pairs = new HashMap<String, String>();
+        var locator = new HashMap<String, String>();
         for (int i = 0; i < count; i++) {
             var entry = read(offset + 20 + 12L * i, 12);
-            pairs.put(
+            locator.put(
                     readString(offset + unsignedInt(entry, 0), entry.getShort(8)),
                     readString(offset + unsignedInt(entry, 4), entry.getShort(10)));
         }
-        return pairs;
+        return locator;
     }
 
     private String readString(long offset, short length) {
         return new String(read(offset, Short.toUnsignedInt(length)).array(), UTF_16LE);
     }
 
-    long size() {
-        return size;
+    long diskSize() {
+        return diskSize;
     }
 
     int sectorSize() {
@@ -205,10 +205,10 @@ final class VhdxReader {
         // The table has one bitmap entry after each group of blocks.
         int blocksPerGroup = SECTORS_PER_BITMAP / sectorsPerBlock;
         var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
-        for (long block = 0; block * blockSize < size; block++) {
-            long entry = readTableEntry(block + block / blocksPerGroup);
+        for (long block = 0; block * blockSize < diskSize; block++) {
+            long entry = readBlockTableEntry(block + block / blocksPerGroup);
             long offset = block * blockSize;
-            int length = (int) Math.min(blockSize, size - offset);
+            int length = (int) Math.min(blockSize, diskSize - offset);
             switch ((int) (entry & 7)) {
                 case BLOCK_ZERO, BLOCK_UNMAPPED -> {
                     Arrays.fill(buffer, (byte) 0);
@@ -223,7 +223,7 @@ final class VhdxReader {
                 case BLOCK_PARTIALLY_PRESENT -> {
                     long bitmapOffset =
                             fileOffset(
-                                    readTableEntry(
+                                    readBlockTableEntry(
                                             block / blocksPerGroup * (blocksPerGroup + 1)
                                                     + blocksPerGroup));
                     var presentSectors =
@@ -252,11 +252,11 @@ final class VhdxReader {
                     // The parent has this block.
                 }
             }
-            progress.accept((double) (offset + length) / size);
+            progress.accept((double) (offset + length) / diskSize);
         }
     }
 
-    private long readTableEntry(long index) {
+    private long readBlockTableEntry(long index) {
         if (index * Long.BYTES >= blockTable.length()) {
             throw damagedFileError("its block table is too short");
         }
@@ -303,7 +303,7 @@ final class VhdxReader {
     }
 
     /** The first three fields of a GUID are little-endian. */
-    private static String guid(ByteBuffer bytes, int position) {
+    private static String readGuid(ByteBuffer bytes, int position) {
         long high =
                 unsignedInt(bytes, position) << 32
                         | Short.toUnsignedLong(bytes.getShort(position + 4)) << 16

@@ -57,26 +57,26 @@ final class VmExport {
             String descriptionName,
             byte[] description) {
         this.file = file;
-        var parent = parent(file);
+        var parent = parentDirectory(file);
         this.directory =
                 new SourceDirectory(
                         parent.endsWith(HYPER_V_CONFIG_DIRECTORY)
                                         && descriptionName.matches("(?i).*\\.(vmcx|xml)")
-                                ? parent(parent)
+                                ? parentDirectory(parent)
                                 : parent);
         this.ovaMembers = ovaMembers;
         this.descriptionName = descriptionName;
         this.description = description;
     }
 
-    static Path parent(Path path) {
+    static Path parentDirectory(Path path) {
         return path.resolve("..").normalize();
     }
 
     static VmExport open(Path path) throws IOException {
         var file = Files.isDirectory(path) ? findDescription(path.toRealPath()) : path.toRealPath();
         var wholeFile = FileSlice.of(file);
-        var head = wholeFile.head(512);
+        var head = wholeFile.readFirstBytes(512);
         if (new String(head, ISO_8859_1).startsWith("VMA\0")
                 || file.toString().matches(".*\\.vma\\.(gz|lzo|zst)")) {
             throw new ImportException(
@@ -85,10 +85,10 @@ final class VmExport {
         }
         if (!TarArchives.isArchive(head)) {
             return new VmExport(
-                    file, Map.of(), String.valueOf(file.getFileName()), readLimited(wholeFile));
+                    file, Map.of(), String.valueOf(file.getFileName()), readUpToLimit(wholeFile));
         }
         try (var tar = new TarArchives.SequentialReader(file)) {
-            var firstEntry = tar.next();
+            var firstEntry = tar.nextFile();
             var firstName =
                     firstEntry.map(entry -> TarArchives.normalizeName(entry.getName())).orElse("");
             if (firstName.startsWith("Ref:")) {
@@ -107,7 +107,7 @@ final class VmExport {
                     "%s is compressed, and is not an XVA.".formatted(wholeFile.name()),
                     "Decompress it first.");
         }
-        var ovaMembers = TarArchives.members(file);
+        var ovaMembers = TarArchives.listFiles(file);
         var ovf =
                 ovaMembers.entrySet().stream()
                         .filter(member -> isOvf(member.getKey()))
@@ -117,19 +117,19 @@ final class VmExport {
                                         "The archive %s has no .ovf file and does not start with ova.xml."
                                                 .formatted(wholeFile.name()),
                                         "Extract it, and pass the VM's description file."));
-        return new VmExport(file, ovaMembers, ovf.getKey(), readLimited(ovf.getValue()));
+        return new VmExport(file, ovaMembers, ovf.getKey(), readUpToLimit(ovf.getValue()));
     }
 
     /** Reads up to one byte beyond the limit, so that the parser can detect an oversized file. */
-    private static byte[] readLimited(FileSlice source) throws IOException {
-        return source.head(VmDescriptionParser.MAX_BYTES + 1);
+    private static byte[] readUpToLimit(FileSlice source) throws IOException {
+        return source.readFirstBytes(VmDescriptionParser.MAX_BYTES + 1);
     }
 
     private static boolean isOvf(String name) {
         return name.matches("(?i).*\\.ovf");
     }
 
-    private static SortedSet<String> list(Path directory, String glob) throws IOException {
+    private static SortedSet<String> listFileNames(Path directory, String glob) throws IOException {
         try (var files = Files.newDirectoryStream(directory, glob)) {
             return StreamSupport.stream(files.spliterator(), false)
                     .limit(MAX_DIRECTORY_ENTRIES)
@@ -146,7 +146,7 @@ final class VmExport {
                         ? hyperVDirectory
                         : directory;
         for (var glob : DESCRIPTION_GLOBS) {
-            var candidates = list(searchDirectory, glob);
+            var candidates = listFileNames(searchDirectory, glob);
             if (candidates.size() > 1) {
                 throw new ImportException(
                         "%s contains several VM descriptions: %s."
@@ -178,8 +178,8 @@ final class VmExport {
         return descriptionName.equals(XVA_DESCRIPTION) && !file.endsWith(XVA_DESCRIPTION);
     }
 
-    List<ForeignVm> vms() {
-        return VmDescriptionParser.read(description);
+    List<ForeignVm> parseVms() {
+        return VmDescriptionParser.parse(description);
     }
 
     boolean isOva() {
@@ -190,7 +190,7 @@ final class VmExport {
      * Returns the referenced file, or its numbered chunks if the file was split. The list is empty
      * if nothing is found.
      */
-    List<FileSlice> findParts(String reference) throws IOException {
+    List<FileSlice> findChunks(String reference) throws IOException {
         var wholeFile = find(reference);
         if (wholeFile.isPresent() || !isOvf(descriptionName)) {
             return wholeFile.stream().toList();
@@ -202,7 +202,7 @@ final class VmExport {
                 break;
             }
             var chunk = nextChunk.get();
-            if (!chunks.isEmpty() && new String(chunk.head(4), ISO_8859_1).equals("KDMV")) {
+            if (!chunks.isEmpty() && new String(chunk.readFirstBytes(4), ISO_8859_1).equals("KDMV")) {
                 throw new ImportException(
                         "%s is a disk of its own, not a chunk.".formatted(chunk.name()),
                         "Delete the VM's snapshots, and export it again.");
@@ -217,13 +217,13 @@ final class VmExport {
      * many exporters omit the required URL encoding.
      */
     Optional<FileSlice> find(String reference) throws IOException {
-        var literalMatch = findFile(reference);
+        var literalMatch = findByExactName(reference);
         return literalMatch.isEmpty() && isOvf(descriptionName)
-                ? findFile(unescape(reference))
+                ? findByExactName(urlDecode(reference))
                 : literalMatch;
     }
 
-    private static String unescape(String url) {
+    private static String urlDecode(String url) {
         try {
             return URLDecoder.decode(url.replace("+", "%2B"), UTF_8);
         } catch (IllegalArgumentException _) {
@@ -239,7 +239,7 @@ final class VmExport {
         return descriptionName.substring(0, descriptionName.lastIndexOf('/') + 1);
     }
 
-    private Optional<FileSlice> findFile(String reference) throws IOException {
+    private Optional<FileSlice> findByExactName(String reference) throws IOException {
         if (isOva()) {
             return Optional.ofNullable(
                             ovaMembers.get(TarArchives.normalizeName(archivePrefix() + reference)))
@@ -247,7 +247,7 @@ final class VmExport {
                             Optional.ofNullable(
                                     ovaMembers.get(TarArchives.normalizeName(reference))));
         }
-        var match = directory.find(reference, parent(file));
+        var match = directory.find(reference, parentDirectory(file));
         return match.isPresent() ? Optional.of(FileSlice.of(match.get())) : Optional.empty();
     }
 
@@ -260,7 +260,7 @@ final class VmExport {
         find(descriptionName).ifPresent(usedFiles::add);
         var checksums = new ArrayList<FileChecksum>();
         for (var manifest : manifests()) {
-            var text = new String(readLimited(manifest), UTF_8);
+            var text = new String(readUpToLimit(manifest), UTF_8);
             for (var line : FileChecksum.parseManifest(text).entrySet()) {
                 try {
                     find(line.getKey())
@@ -284,13 +284,13 @@ final class VmExport {
         if (matchingManifest.isPresent()) {
             return List.of(matchingManifest.get());
         }
-        Set<String> names = isOva() ? ovaMembers.keySet() : list(parent(file), "*.{mf,MF,ovf}");
+        Set<String> names = isOva() ? ovaMembers.keySet() : listFileNames(parentDirectory(file), "*.{mf,MF,ovf}");
         var manifests = new ArrayList<FileSlice>();
         for (var candidate : names) {
-            var ovf = candidate.replaceFirst("(?i)[.]mf$", ".ovf");
-            if (!ovf.equals(candidate)
+            var ovfName = candidate.replaceFirst("(?i)[.]mf$", ".ovf");
+            if (!ovfName.equals(candidate)
                     && candidate.startsWith(archivePrefix())
-                    && (ovf.equals(descriptionName) || !names.contains(ovf))) {
+                    && (ovfName.equals(descriptionName) || !names.contains(ovfName))) {
                 find(candidate).ifPresent(manifests::add);
             }
         }

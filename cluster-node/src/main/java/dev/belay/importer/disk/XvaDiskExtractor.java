@@ -68,8 +68,8 @@ final class XvaDiskExtractor {
                         target.getKey(), new DiskCursor(writer, target.getValue().size()));
                 writer.setLength(target.getValue().size());
             }
-            for (var entry = tar.next(); entry.isPresent(); entry = tar.next()) {
-                monitor.check();
+            for (var entry = tar.nextFile(); entry.isPresent(); entry = tar.nextFile()) {
+                monitor.checkNotAborted();
                 extractor.processEntry(
                         TarArchives.normalizeName(entry.get().getName()),
                         tar.readContent(entry.get(), MAX_CHUNK_BYTES));

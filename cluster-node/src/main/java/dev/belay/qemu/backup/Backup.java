@@ -45,7 +45,7 @@ public final class Backup {
     private final BackupSource source;
 
     private final QemuSettings settings;
-    private final CountDownLatch runExited = new CountDownLatch(1);
+    private final CountDownLatch workerExited = new CountDownLatch(1);
     private final ProgressJob progressJob = new ProgressJob(this::cancel);
     private final ProgressStream reporter = progressJob.reporter();
     private final CompletableFuture<BulkQueue.Slot> queueSlot = new CompletableFuture<>();
@@ -59,21 +59,21 @@ public final class Backup {
     private TimeMark lastTouchedAt = TimeMark.now();
 
     /** Locates the disks to back up. Called after the target directory has been checked. */
-    public interface SourceOpener {
-        BackupSource open() throws IOException;
+    public interface SourceLocator {
+        BackupSource locate() throws IOException;
     }
 
-    private Backup(QemuSettings settings, BackupJob job, SourceOpener opener) throws IOException {
+    private Backup(QemuSettings settings, BackupJob job, SourceLocator locator) throws IOException {
         this.job = job;
         this.settings = settings;
-        if (isInDisksDirectory()) {
+        if (isTargetInDisksDirectory()) {
             SnapshotHandle.requireFreeSpace(settings);
         }
 
         mount = BackupTarget.check(Path.of(job.parameters().directory()).resolveSibling(""), job);
-        writer = new BackupWriter(job.disks().vm().value(), job.parameters(), job.history());
+        writer = new BackupWriter(job.disks().vm().value(), job.parameters(), job.context());
         try {
-            source = opener.open();
+            source = locator.locate();
         } catch (IOException | RuntimeException e) {
             writer.discard();
             throw e;
@@ -84,18 +84,18 @@ public final class Backup {
      * Starts a backup, and returns once the state of the disks has been captured. Call this on a
      * platform thread, because unresponsive backup storage can block it indefinitely.
      *
-     * @param onEarlyFailure runs if this method fails before {@code opener} has returned a source
+     * @param onEarlyFailure runs if this method fails before {@code locator} has returned a source
      */
     public static Backup start(
             QemuSettings settings,
             BackupJob job,
-            SourceOpener opener,
+            SourceLocator locator,
             BulkQueue queue,
-            RemovalGuard guard,
+            RemovalGuard removalGuard,
             Runnable onEarlyFailure) {
         Backup backup;
         try {
-            backup = new Backup(settings, job, opener);
+            backup = new Backup(settings, job, locator);
         } catch (IOException | RuntimeException e) {
             onEarlyFailure.run();
             throw new HypervisorException(describeFailure(job, e), true);
@@ -103,7 +103,7 @@ public final class Backup {
         try {
             var disks = backup.source.open(backup::abort);
             backup.progressJob.start(
-                    "backup-" + job.disks().vm(), _ -> backup.run(disks, guard, queue));
+                    "backup-" + job.disks().vm(), _ -> backup.run(disks, removalGuard, queue));
             return backup;
         } catch (IOException | RuntimeException e) {
             backup.source.release();
@@ -138,24 +138,24 @@ public final class Backup {
         abortReason = reason;
     }
 
-    private boolean isInDisksDirectory() {
+    private boolean isTargetInDisksDirectory() {
         return Path.of(job.parameters().directory())
                 .startsWith(settings.disksDir().toAbsolutePath());
     }
 
-    private void run(Map<String, RawDisk> disks, RemovalGuard guard, BulkQueue queue) {
+    private void run(Map<String, RawDisk> disks, RemovalGuard removalGuard, BulkQueue queue) {
         Thread.ofVirtual().name("backup-stall").start(this::watchForStall);
-        if (isInDisksDirectory()) {
+        if (isTargetInDisksDirectory()) {
             Threads.daemon("backup-space")
-                    .start(() -> SnapshotHandle.watchFreeSpace(settings, runExited, this::abort));
+                    .start(() -> SnapshotHandle.watchFreeSpace(settings, workerExited, this::abort));
         }
         try (var acquiredSlot = acquireSlot(queue)) {
             queueSlot.complete(acquiredSlot);
-            writer.assignSequence();
+            writer.assignSequenceNumber();
             writer.removeAbandonedBackups();
             copy(disks);
             source.release();
-            var qemuImg = new QemuImg(settings, this::heartbeat);
+            var qemuImg = new QemuImg(settings, this::checkAbortAndRecordProgress);
             long bytes =
                     disks.keySet().stream()
                             .mapToLong(disk -> qemuImg.dataBytes(disk, writer.imagePath(disk)))
@@ -163,11 +163,11 @@ public final class Backup {
             writer.complete(
                     bytes,
                     bytesRead -> {
-                        heartbeat();
+                        checkAbortAndRecordProgress();
                         reporter.reportBytes(
-                                BackupCopy.COPY_PHASE_PERCENT
+                                BackupDiskCopier.COPY_PHASE_PERCENT
                                         + bytesRead.percent()
-                                                * (100 - BackupCopy.COPY_PHASE_PERCENT)
+                                                * (100 - BackupDiskCopier.COPY_PHASE_PERCENT)
                                                 / 100,
                                 bytesRead.done(),
                                 bytesRead.total());
@@ -175,14 +175,14 @@ public final class Backup {
             reporter.reportPercent(100);
             // Pruning cannot be canceled once it has begun.
             isPruning = true;
-            var pruned =
+            var pruneResult =
                     abortReason.isEmpty()
-                            ? writer.prune(guard)
+                            ? writer.prune(removalGuard)
                             : new BackupSeries.PruneResult(List.of(), List.of());
             // Set the flag before reporting the result, because the client may send its next
             // request immediately.
             isFinished = true;
-            reportSuccess(pruned);
+            reportSuccess(pruneResult);
         } catch (IOException | RuntimeException e) {
             isFinished = true;
             source.release();
@@ -192,17 +192,17 @@ public final class Backup {
                             abortReason.isEmpty() ? describeFailure(job, e) : abortReason));
             writer.discard();
         } finally {
-            runExited.countDown();
+            workerExited.countDown();
         }
     }
 
     private BulkQueue.Slot acquireSlot(BulkQueue queue) {
-        return queue.enter(
+        return queue.acquire(
                 BulkQueue.Urgency.BACKGROUND,
-                source.priority(),
+                source.vmPriority(),
                 "backups",
                 blockingJobs -> {
-                    heartbeatAndCheckSource();
+                    recordProgressAndCheckSource();
                     reporter.reportWaiting(blockingJobs);
                 });
     }
@@ -213,7 +213,7 @@ public final class Backup {
      */
     private void watchForStall() {
         try {
-            while (!runExited.await(1, TimeUnit.SECONDS)) {
+            while (!workerExited.await(1, TimeUnit.SECONDS)) {
                 if (abortReason.isEmpty()
                         && !isPruning
                         && lastProgressAt.isOlderThan(Tool.STALL_TIMEOUT)) {
@@ -230,7 +230,7 @@ public final class Backup {
     }
 
     /** Records that the backup is making progress, and throws if it has been aborted. */
-    private void heartbeat() {
+    private void checkAbortAndRecordProgress() {
         if (!abortReason.isEmpty()) {
             throw new HypervisorException(abortReason, false);
         }
@@ -241,30 +241,30 @@ public final class Backup {
         }
     }
 
-    private void heartbeatAndCheckSource() {
-        heartbeat();
+    private void recordProgressAndCheckSource() {
+        checkAbortAndRecordProgress();
         source.requireUnchanged();
     }
 
     private void copy(Map<String, RawDisk> disks) throws IOException {
         try {
-            new BackupCopy(settings, writer, reporter, this::heartbeatAndCheckSource).run(disks);
+            new BackupDiskCopier(settings, writer, reporter, this::recordProgressAndCheckSource).run(disks);
         } catch (HypervisorException e) {
-            heartbeatAndCheckSource();
-            source.diagnose().ifPresent(this::abort);
+            recordProgressAndCheckSource();
+            source.diagnoseCopyFailure().ifPresent(this::abort);
             throw e;
         }
     }
 
-    private void reportSuccess(BackupSeries.PruneResult pruned) {
+    private void reportSuccess(BackupSeries.PruneResult pruneResult) {
         var result =
                 Map.of(
                         "server", job.disks().server().value(),
                         "folder", writer.path().toString(),
-                        "mountPoint", mount.point(),
+                        "mountPoint", mount.mountPoint(),
                         "fileSystem", mount.fileSystem(),
-                        "removed", pruned.removed());
-        var warning = pruned.warnings().stream().limit(MAX_WARNINGS).reduce((a, b) -> a + "; " + b);
+                        "removed", pruneResult.removed());
+        var warning = pruneResult.warnings().stream().limit(MAX_WARNINGS).reduce((a, b) -> a + "; " + b);
         reporter.send(ProgressLine.succeeded(result).withWarning(warning));
     }
 

@@ -35,7 +35,7 @@ final class BackupImages {
 
     private DataMap readDataMap(String image, String format) throws IOException {
         var map = new DataMap();
-        var command = command("map", "-U", "--output=json", "-f", format, image);
+        var command = qemuImg("map", "-U", "--output=json", "-f", format, image);
         run(command.toExtentReadingTool(map::add), _ -> {});
         return map;
     }
@@ -48,8 +48,8 @@ final class BackupImages {
     void save(RawDisk disk, DataMap dataMap, Path target, LongConsumer progress)
             throws IOException {
         var convert =
-                command("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
-                        .with("-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
+                qemuImg("convert", "-p", "-U", "-c", "-o", ZSTD, "-t", "writeback")
+                        .withArgs("-f", "raw", "-O", "qcow2", disk.jsonFileName(), target.toString());
         run(
                 convert.toTool(),
                 status -> progress.accept(status.processedBytes(dataMap.dataBytes())));
@@ -66,27 +66,27 @@ final class BackupImages {
             RawDisk disk, DataMap dataMap, Path base, Path target, LongConsumer progress)
             throws IOException {
         var baseMap = readDataMap(target.resolveSibling(base).toString(), "qcow2");
-        var chunks = dataMap.union(baseMap);
-        long comparedBytes =
-                Math.clamp((long) chunks.cardinality() << DataMap.CHUNK_BITS, 1, dataMap.size());
-        var rangeImage = Path.of(target + ".ranges.qcow2");
+        var chunksToCompare = dataMap.union(baseMap);
+        long bytesToCompare =
+                Math.clamp((long) chunksToCompare.cardinality() << DataMap.CHUNK_BITS, 1, dataMap.imageSize());
+        var chunkOverlayFile = Path.of(target + ".ranges.qcow2");
         try {
-            var source = RangeImage.write(rangeImage, disk, dataMap.size(), chunks, base);
+            var source = ChunkOverlayImage.write(chunkOverlayFile, disk, dataMap.imageSize(), chunksToCompare, base);
             // Guests write 4 KiB blocks. With larger qcow2 clusters, unchanged neighboring blocks
             // would be saved too.
             var options =
                     ZSTD
-                            + (dataMap.size() <= SMALL_CLUSTER_MAX_DISK_BYTES
+                            + (dataMap.imageSize() <= SMALL_CLUSTER_MAX_DISK_BYTES
                                     ? ",cluster_size=4096"
                                     : "");
             var create =
-                    command("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
-                            .with("-b", source, target.toString(), Long.toString(dataMap.size()));
+                    qemuImg("create", "-q", "-u", "-f", "qcow2", "-o", options, "-F", "qcow2")
+                            .withArgs("-b", source, target.toString(), Long.toString(dataMap.imageSize()));
             run(create.toTool(), _ -> {});
             long emptyImageBytes = Files.size(target);
             run(
-                    command("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2")
-                            .with("-b", base.toString(), target.toString())
+                    qemuImg("rebase", "-p", "-c", "-t", "writeback", "-f", "qcow2", "-F", "qcow2")
+                            .withArgs("-b", base.toString(), target.toString())
                             .toTool(),
                     status -> {
                         // qemu-img rebase reports the compared bytes as a fraction of the whole
@@ -94,17 +94,17 @@ final class BackupImages {
                         double fractionDone =
                                 Math.min(
                                         1,
-                                        (double) status.processedBytes(dataMap.size())
-                                                / comparedBytes);
+                                        (double) status.processedBytes(dataMap.imageSize())
+                                                / bytesToCompare);
                         progress.accept((long) (fractionDone * dataMap.dataBytes()));
                     });
-            return Files.size(target) > emptyImageBytes || baseMap.size() != dataMap.size();
+            return Files.size(target) > emptyImageBytes || baseMap.imageSize() != dataMap.imageSize();
         } finally {
-            Files.deleteIfExists(rangeImage);
+            Files.deleteIfExists(chunkOverlayFile);
         }
     }
 
-    private QemuImgCommand command(String... arguments) {
+    private QemuImgCommand qemuImg(String... arguments) {
         return QemuImgCommand.of(settings, arguments).withLowPriority("-n", "10");
     }
 

@@ -22,12 +22,12 @@ public interface BackupSource {
      * Returns why the backup's copy failed, if this source caused the failure. Must be called
      * before {@link #release}.
      */
-    default Optional<String> diagnose() {
+    default Optional<String> diagnoseCopyFailure() {
         return Optional.empty();
     }
 
     /** Returns the VM's priority. */
-    int priority();
+    int vmPriority();
 
     /**
      * Releases the disks. This method is idempotent, and is safe to call even if {@link #open} was

@@ -23,10 +23,10 @@ final class BackupTarget {
     /**
      * A mounted file system.
      *
-     * @param point the mount point
+     * @param mountPoint the mount point
      * @param fileSystem the type and source; for a bind mount, also the mounted subdirectory
      */
-    record Mount(String point, String fileSystem) {
+    record Mount(String mountPoint, String fileSystem) {
         /**
          * Finds the mount that contains a symlink-free path, given the lines of
          * /proc/self/mountinfo.
@@ -42,7 +42,7 @@ final class BackupTarget {
                 if (separatorIndex > 4
                         && fields.size() > separatorIndex + 2
                         && path.startsWith(fields.get(4))
-                        && fields.get(4).length() >= bestMatch.point().length()) {
+                        && fields.get(4).length() >= bestMatch.mountPoint().length()) {
                     var subdirectory = fields.get(3).equals("/") ? "" : "[" + fields.get(3) + "]";
                     bestMatch =
                             new Mount(
@@ -74,7 +74,7 @@ final class BackupTarget {
                         new String(Files.readAllBytes(Path.of("/proc/self/mountinfo")), UTF_8)
                                 .lines()
                                 .toList());
-        if (job.history().filter(history -> history.options().acceptMount()).isEmpty()) {
+        if (job.context().filter(context -> context.options().acceptChangedMount()).isEmpty()) {
             Mounts.read()
                     .findMissingMount(realPath)
                     .ifPresent(mountPoint -> {
@@ -84,20 +84,20 @@ final class BackupTarget {
                     });
             var mountCheck = mountCheck(target, mount);
             var problem =
-                    job.history()
-                            .flatMap(history ->
+                    job.context()
+                            .flatMap(context ->
                                     mountCheck
-                                            .checkEarlierBackupsExist(history)
+                                            .checkEarlierBackupsExist(context)
                                             .or(() ->
                                                     mountCheck.checkMountUnchanged(
                                                             job.disks().server(),
-                                                            history.previous())));
+                                                            context.latestBackupPerServer())));
             if (problem.isPresent()) {
                 throw unusableTargetError(problem.get());
             }
         }
         if (!Files.isWritable(target)) {
-            throw mount.point().equals("/")
+            throw mount.mountPoint().equals("/")
                     ? unusableTargetError(
                             "%s is write-protected, and nothing is mounted there. Mount the backup storage, or make the directory writable"
                                     .formatted(target))
@@ -111,7 +111,7 @@ final class BackupTarget {
     static BackupMountCheck mountCheck(Path target, Mount currentMount) {
         return new BackupMountCheck(
                 target.toString(),
-                currentMount.point(),
+                currentMount.mountPoint(),
                 currentMount.fileSystem(),
                 path -> Files.isDirectory(Path.of(path)));
     }

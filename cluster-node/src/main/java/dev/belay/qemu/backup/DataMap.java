@@ -13,7 +13,7 @@ final class DataMap {
     static final int CHUNK_BITS = 21;
 
     private final BitSet chunks = new BitSet();
-    private long size;
+    private long imageSize;
     private long dataBytes;
 
     /** Adds the next extent that {@code qemu-img map} reports. */
@@ -21,22 +21,22 @@ final class DataMap {
         long length = extent.path("length").asLong();
         // Extents must be contiguous, because data in a gap would silently be left out of the
         // backup.
-        if (extent.path("start").asLong(-1) != size || length <= 0) {
+        if (extent.path("start").asLong(-1) != imageSize || length <= 0) {
             throw new HypervisorException("qemu-img reported an invalid extent: " + extent, true);
         }
         if (!extent.path("zero").asBoolean()) {
-            chunks.set(chunkAt(size), chunkAt(size + length - 1) + 1);
+            chunks.set(chunkAt(imageSize), chunkAt(imageSize + length - 1) + 1);
             dataBytes += length;
         }
-        size += length;
+        imageSize += length;
     }
 
     static int chunkAt(long offset) {
         return Math.toIntExact(offset >> CHUNK_BITS);
     }
 
-    long size() {
-        return size;
+    long imageSize() {
+        return imageSize;
     }
 
     long dataBytes() {
@@ -45,7 +45,7 @@ final class DataMap {
 
     /** Returns the chunks in which either image has data, limited to the size of this image. */
     BitSet union(DataMap other) {
-        var union = other.chunks.get(0, chunkAt(size - 1) + 1);
+        var union = other.chunks.get(0, chunkAt(imageSize - 1) + 1);
         union.or(chunks);
         return union;
     }

@@ -49,12 +49,12 @@ final class DiskSnapshot {
      */
     private static final int COPY_BEFORE_WRITE_TIMEOUT_SECONDS = 20;
 
-    private final Supplier<QmpClient> daemon;
+    private final Supplier<QmpClient> daemonQmp;
 
     private final List<Integer> diskIndexes;
 
-    DiskSnapshot(Supplier<QmpClient> daemon, List<Integer> diskIndexes) {
-        this.daemon = daemon;
+    DiskSnapshot(Supplier<QmpClient> daemonQmp, List<Integer> diskIndexes) {
+        this.daemonQmp = daemonQmp;
         this.diskIndexes = diskIndexes;
     }
 
@@ -71,23 +71,23 @@ final class DiskSnapshot {
     void prepare(Path scratchFile) throws IOException {
         remove();
         for (var diskIndex : diskIndexes) {
-            prepare(diskIndex, scratchFile);
+            prepareDisk(diskIndex, scratchFile);
         }
     }
 
     /** Takes the snapshot of all disks atomically. */
     void take() {
-        reopen("cbw", SNAPSHOT_TIMEOUT);
+        redirectGuestIoTo("cbw", SNAPSHOT_TIMEOUT);
     }
 
     /** Exports the snapshot over NBD. */
     void addExports() {
         for (var diskIndex : diskIndexes) {
-            run(
+            runQmp(
                     "blockdev-add",
                     blockNodeOptions("snapshot-access", exportName(diskIndex))
                             .put("file", "cbw" + diskIndex));
-            run(
+            runQmp(
                     "block-export-add",
                     QmpClient.arguments()
                             .put("type", "nbd")
@@ -97,18 +97,18 @@ final class DiskSnapshot {
         }
     }
 
-    private void prepare(int diskIndex, Path scratchFile) throws IOException {
+    private void prepareDisk(int diskIndex, Path scratchFile) throws IOException {
         long size = diskSize(diskIndex);
         try (var file = new RandomAccessFile(scratchFile.toFile(), "rw")) {
             file.setLength(size);
-            run(
+            runQmp(
                     "blockdev-add",
                     blockNodeOptions("file", "kept" + diskIndex)
                             .put("filename", scratchFile.toString()));
         } finally {
             Files.deleteIfExists(scratchFile);
         }
-        run(
+        runQmp(
                 "blockdev-add",
                 blockNodeOptions("copy-before-write", "cbw" + diskIndex)
                         .put("file", "lock" + diskIndex)
@@ -135,7 +135,7 @@ final class DiskSnapshot {
     void remove() {
         for (var diskIndex : diskIndexes) {
             if (queryExportIds().contains(exportName(diskIndex))) {
-                run(
+                runQmp(
                         "block-export-del",
                         QmpClient.arguments().put("id", exportName(diskIndex)).put("mode", "hard"));
             }
@@ -152,7 +152,7 @@ final class DiskSnapshot {
         var nodeNames = nodeNamesOf(queryBlockNodes());
         diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, exportName(diskIndex)));
         if (diskIndexes.stream().anyMatch(diskIndex -> nodeNames.contains("cbw" + diskIndex))) {
-            reopen("lock", QMP_TIMEOUT);
+            redirectGuestIoTo("lock", QMP_TIMEOUT);
         }
         diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, "cbw" + diskIndex));
         diskIndexes.forEach(diskIndex -> removeNodeIfPresent(nodeNames, "kept" + diskIndex));
@@ -160,7 +160,7 @@ final class DiskSnapshot {
 
     private void removeNodeIfPresent(Set<String> nodeNames, String nodeName) {
         if (nodeNames.contains(nodeName)) {
-            run("blockdev-del", QmpClient.arguments().put("node-name", nodeName));
+            runQmp("blockdev-del", QmpClient.arguments().put("node-name", nodeName));
         }
     }
 
@@ -168,7 +168,7 @@ final class DiskSnapshot {
      * Points each disk's top block node at a different child. A single command covers all disks, so
      * the switch is atomic.
      */
-    private void reopen(String childPrefix, Duration timeout) {
+    private void redirectGuestIoTo(String childPrefix, Duration timeout) {
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
         for (var diskIndex : diskIndexes) {
@@ -177,7 +177,7 @@ final class DiskSnapshot {
                             .put("file", childPrefix + diskIndex)
                             .put("discard", "unmap"));
         }
-        run("blockdev-reopen", arguments, timeout);
+        runQmp("blockdev-reopen", arguments, timeout);
     }
 
     private static ObjectNode blockNodeOptions(String driver, String name) {
@@ -185,7 +185,7 @@ final class DiskSnapshot {
     }
 
     private JsonNode queryBlockNodes() {
-        return run("query-named-block-nodes", QmpClient.arguments());
+        return runQmp("query-named-block-nodes", QmpClient.arguments());
     }
 
     private static Set<String> nodeNamesOf(JsonNode nodes) {
@@ -193,17 +193,17 @@ final class DiskSnapshot {
     }
 
     private Set<String> queryExportIds() {
-        return run("query-block-exports", QmpClient.arguments())
+        return runQmp("query-block-exports", QmpClient.arguments())
                 .valueStream()
                 .map(export -> export.path("id").asText())
                 .collect(toSet());
     }
 
-    private JsonNode run(String command, ObjectNode arguments) {
-        return run(command, arguments, QMP_TIMEOUT);
+    private JsonNode runQmp(String command, ObjectNode arguments) {
+        return runQmp(command, arguments, QMP_TIMEOUT);
     }
 
-    private JsonNode run(String command, ObjectNode arguments, Duration timeout) {
-        return Await.result(daemon.get().execute(command, arguments, timeout));
+    private JsonNode runQmp(String command, ObjectNode arguments, Duration timeout) {
+        return Await.result(daemonQmp.get().execute(command, arguments, timeout));
     }
 }

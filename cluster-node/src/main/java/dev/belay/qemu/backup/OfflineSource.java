@@ -18,7 +18,7 @@ import java.util.function.Consumer;
 public final class OfflineSource implements BackupSource {
     private final Map<String, Path> files;
     private final Map<Path, Map<String, Object>> initialAttributes;
-    private final int priority;
+    private final int vmPriority;
     private final Runnable onRelease;
     private final AtomicBoolean released = new AtomicBoolean();
 
@@ -27,9 +27,9 @@ public final class OfflineSource implements BackupSource {
      *
      * @param files the disk files by disk name; no process may have them open
      */
-    public OfflineSource(Map<String, Path> files, int priority, Runnable onRelease)
+    public OfflineSource(Map<String, Path> files, int vmPriority, Runnable onRelease)
             throws IOException {
-        this.priority = priority;
+        this.vmPriority = vmPriority;
         this.files = Map.copyOf(files);
         this.onRelease = onRelease;
         this.initialAttributes = readAttributes(files);
@@ -49,7 +49,7 @@ public final class OfflineSource implements BackupSource {
     @Override
     public Map<String, RawDisk> open(Consumer<String> onUnavailable) {
         return files.entrySet().stream()
-                .collect(toMap(Map.Entry::getKey, file -> RawDisk.file(file.getValue())));
+                .collect(toMap(Map.Entry::getKey, entry -> RawDisk.ofFile(entry.getValue())));
     }
 
     @Override
@@ -70,8 +70,8 @@ public final class OfflineSource implements BackupSource {
     }
 
     @Override
-    public int priority() {
-        return priority;
+    public int vmPriority() {
+        return vmPriority;
     }
 
     @Override

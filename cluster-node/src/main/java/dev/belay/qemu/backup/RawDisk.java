@@ -15,11 +15,11 @@ public record RawDisk(Map<String, Object> options) {
      * Returns a disk that is read from a file without locking, since a lock would keep the VM from
      * starting.
      */
-    static RawDisk file(Path file) {
+    static RawDisk ofFile(Path file) {
         return ofProtocol(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));
     }
 
-    static RawDisk nbd(String host, int port, String export) {
+    static RawDisk ofNbdExport(String host, int port, String export) {
         var server = Map.of("type", "inet", "host", host, "port", Integer.toString(port));
         return ofProtocol(Map.of("driver", "nbd", "server", server, "export", export));
     }

@@ -53,7 +53,7 @@ final class SnapshotHandle {
         this.snapshot = snapshot;
         this.onLowSpace = onLowSpace;
         this.onRemoved = onRemoved;
-        Threads.daemon("snapshot-" + replica.runRight().vm()).start(this::holdUntilReleased);
+        Threads.daemon("snapshot-" + replica.replicaId().vm()).start(this::holdUntilReleased);
     }
 
     /** Triggers the snapshot's removal and returns immediately. */
@@ -99,7 +99,7 @@ final class SnapshotHandle {
         var diskIndexes = replica.spec().mirroredDiskIndexes();
         if (!diskIndexes.isEmpty()) {
             var staleSnapshot = new DiskSnapshot(replica::storageQmp, diskIndexes);
-            Threads.daemon("snapshot-" + replica.runRight().vm())
+            Threads.daemon("snapshot-" + replica.replicaId().vm())
                     .start(() -> removeWithRetries(staleSnapshot, replica, isNewBackupRunning));
         }
     }
@@ -119,7 +119,7 @@ final class SnapshotHandle {
                 if (!warned) {
                     log.warn(
                             "Could not remove the snapshot of {}; retrying every {} s: {}",
-                            replica.runRight(),
+                            replica.replicaId(),
                             RETRY_INTERVAL.toSeconds(),
                             e.getMessage());
                 }

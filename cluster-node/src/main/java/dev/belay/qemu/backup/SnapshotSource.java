@@ -59,10 +59,10 @@ public final class SnapshotSource implements BackupSource {
                         .resolve(
                                 "%s.%s.old"
                                         .formatted(
-                                                replica.runRight().vm(),
-                                                replica.runRight().epoch()));
+                                                replica.replicaId().vm(),
+                                                replica.replicaId().epoch()));
         replica.files()
-                .grants(ReplicaFiles.Role.STORAGE)
+                .accessGrants(ReplicaFiles.Role.STORAGE)
                 .set("backup", List.of(AccessGrant.write(scratchFile)));
         snapshot.prepare(scratchFile);
         executor.run(snapshot::take);
@@ -73,7 +73,7 @@ public final class SnapshotSource implements BackupSource {
                         toMap(
                                 index -> spec.disks().get(index).name(),
                                 index ->
-                                        RawDisk.nbd(
+                                        RawDisk.ofNbdExport(
                                                 settings.nbdAddress(),
                                                 replica.manifest().nbdPort(),
                                                 DiskSnapshot.exportName(index))));
@@ -99,7 +99,7 @@ public final class SnapshotSource implements BackupSource {
     }
 
     @Override
-    public Optional<String> diagnose() {
+    public Optional<String> diagnoseCopyFailure() {
         var manifest = replica.manifest();
         for (int index : manifest.spec().mirroredDiskIndexes()) {
             try (var disk =
@@ -108,10 +108,10 @@ public final class SnapshotSource implements BackupSource {
                             manifest.nbdPort(),
                             DiskSnapshot.exportName(index))) {
                 disk.read(0, 512);
-            } catch (NbdClient.DiskError _) {
+            } catch (NbdClient.DiskErrorException _) {
                 return Optional.of(
                         "The point in time was lost, because %s on %s could not buffer the blocks that the guest overwrote. Check that storage for errors, free space and overload, and try again."
-                                .formatted(settings.disksDir(), replica.runRight().server()));
+                                .formatted(settings.disksDir(), replica.replicaId().server()));
             } catch (IOException _) {
                 return Optional.of(interruptedMessage());
             }
@@ -121,11 +121,11 @@ public final class SnapshotSource implements BackupSource {
 
     private String interruptedMessage() {
         return "It was interrupted, because VM '%1$s' was powered off, failed over or lost its disk copy on %2$s. Try again. For the cause: belay events %1$s"
-                .formatted(replica.runRight().vm(), replica.runRight().server());
+                .formatted(replica.replicaId().vm(), replica.replicaId().server());
     }
 
     @Override
-    public int priority() {
+    public int vmPriority() {
         return replica.spec().priority();
     }
 

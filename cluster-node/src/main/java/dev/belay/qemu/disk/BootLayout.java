@@ -43,7 +43,7 @@ public enum BootLayout {
             try {
                 var result =
                         QemuImgCommand.of(settings, "dd", "-U", "-f", format, "-O", "raw")
-                                .with("bs=" + HEAD_BYTES, "count=1", "if=" + image, "of=" + head)
+                                .withArgs("bs=" + HEAD_BYTES, "count=1", "if=" + image, "of=" + head)
                                 .run(settings.timeout());
                 return result.isSuccess() ? of(Files.readAllBytes(head)) : EITHER_OR_UNKNOWN;
             } finally {
@@ -96,9 +96,9 @@ public enum BootLayout {
         boolean hasBiosPartition =
                 entries.stream()
                         .anyMatch(entry ->
-                                isType(entry, BIOS_BOOT_GUID)
+                                hasPartitionType(entry, BIOS_BOOT_GUID)
                                         || (entry.get(48) & LEGACY_BOOTABLE_FLAG) != 0);
-        if (entries.stream().noneMatch(entry -> isType(entry, ESP_GUID))) {
+        if (entries.stream().noneMatch(entry -> hasPartitionType(entry, ESP_GUID))) {
             return hasBootCode && hasBiosPartition ? BIOS_ONLY : EITHER_OR_UNKNOWN;
         }
         if (!hasBootCode) {
@@ -107,15 +107,15 @@ public enum BootLayout {
         return hasBiosPartition ? EITHER_OR_UNKNOWN : PROBABLY_UEFI_ONLY;
     }
 
-    private static boolean isType(ByteBuffer entry, String type) {
-        return entry.slice(0, 16).equals(ByteBuffer.wrap(UefiVariables.guid(type)));
+    private static boolean hasPartitionType(ByteBuffer entry, String typeGuid) {
+        return entry.slice(0, 16).equals(ByteBuffer.wrap(UefiVariables.guid(typeGuid)));
     }
 
     /**
      * Returns why this firmware cannot boot the disk, or empty if no problem is known. The text
      * starts with a verb, so the caller must prepend the disk's name.
      */
-    public Optional<String> mismatch(Firmware firmware) {
+    public Optional<String> mismatchReason(Firmware firmware) {
         boolean isBios = firmware == Firmware.BIOS;
         return switch (this) {
             case UEFI_ONLY, PROBABLY_UEFI_ONLY ->

@@ -65,7 +65,7 @@ public final class BulkQueue {
      *     throw to cancel the wait
      * @throws CancellationException if the thread is interrupted
      */
-    public Slot enter(
+    public Slot acquire(
             Urgency urgency, int priority, String jobKind, Consumer<String> whileWaiting) {
         var slot = new Slot(urgency, priority, jobKind);
         add(slot);
@@ -80,15 +80,15 @@ public final class BulkQueue {
         }
     }
 
-    /** Like {@link #enter}, but a small job starts at once and does not count as running. */
-    public Slot enterIfLarge(
+    /** Like {@link #acquire}, but a small job starts at once and does not count as running. */
+    public Slot acquireIfLarge(
             long bytes,
             Urgency urgency,
             int priority,
             String jobKind,
             Consumer<String> whileWaiting) {
         return isLarge(bytes, urgency)
-                ? enter(urgency, priority, jobKind, whileWaiting)
+                ? acquire(urgency, priority, jobKind, whileWaiting)
                 : new Slot(urgency, priority, jobKind);
     }
 
@@ -100,16 +100,16 @@ public final class BulkQueue {
     private synchronized void add(Slot slot) {
         waiting.add(slot);
         waiting.sort(HIGHEST_RANK_FIRST);
-        startNext();
+        startEligibleJobs();
     }
 
     private synchronized void remove(Slot slot) {
         waiting.remove(slot);
         running.remove(slot);
-        startNext();
+        startEligibleJobs();
     }
 
-    private synchronized void startNext() {
+    private synchronized void startEligibleJobs() {
         while (!waiting.isEmpty() && mayStart(waiting.getFirst())) {
             running.add(waiting.removeFirst());
             notifyAll();

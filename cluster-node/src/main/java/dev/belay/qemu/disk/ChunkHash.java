@@ -24,12 +24,12 @@ interface ChunkHash {
         return selectsXxh64(key) ? new Xxh64(key) : new Md5(key);
     }
 
-    private static byte[] bytes(long number) {
+    private static byte[] toBytes(long number) {
         return ByteBuffer.allocate(Long.BYTES).putLong(number).array();
     }
 
     final class Xxh64 implements ChunkHash {
-        private static final XXHashFactory LIBRARY = XXHashFactory.fastestInstance();
+        private static final XXHashFactory FACTORY = XXHashFactory.fastestInstance();
         private long state;
 
         private Xxh64(long key) {
@@ -38,12 +38,12 @@ interface ChunkHash {
 
         @Override
         public void update(ByteBuffer part) {
-            state = LIBRARY.hash64().hash(part, state);
+            state = FACTORY.hash64().hash(part, state);
         }
 
         @Override
         public byte[] result() {
-            return bytes(state);
+            return toBytes(state);
         }
     }
 
@@ -56,7 +56,7 @@ interface ChunkHash {
             } catch (NoSuchAlgorithmException e) {
                 throw new AssertionError("MD5 is unavailable", e);
             }
-            digest.update(bytes(key));
+            digest.update(toBytes(key));
         }
 
         @Override

@@ -29,31 +29,31 @@ public final class ChunkSet {
      * Returns at most {@code maxRanges} byte ranges that cover all chunks. If necessary, nearby
      * ranges are merged, including the gaps between them.
      */
-    public List<Range> ranges(int maxRanges) {
-        int maxGap = 0;
-        while (mergedRanges(maxGap).count() > maxRanges) {
-            maxGap = Math.max(1, 2 * maxGap);
+    public List<Range> coveringRanges(int maxRanges) {
+        int maxGapChunks = 0;
+        while (mergedRanges(maxGapChunks).count() > maxRanges) {
+            maxGapChunks = Math.max(1, 2 * maxGapChunks);
         }
-        return mergedRanges(maxGap).toList();
+        return mergedRanges(maxGapChunks).toList();
     }
 
-    private Stream<Range> mergedRanges(int maxGap) {
+    private Stream<Range> mergedRanges(int maxGapChunks) {
         return IntStream.iterate(
                         chunks.nextSetBit(0),
                         firstChunk -> firstChunk >= 0,
-                        firstChunk -> chunks.nextSetBit(rangeEnd(firstChunk, maxGap)))
+                        firstChunk -> chunks.nextSetBit(rangeEnd(firstChunk, maxGapChunks)))
                 .mapToObj(firstChunk -> {
                     long from = firstChunk * chunkSize;
                     return new Range(
                             from,
-                            Math.min(diskSize, rangeEnd(firstChunk, maxGap) * chunkSize) - from);
+                            Math.min(diskSize, rangeEnd(firstChunk, maxGapChunks) * chunkSize) - from);
                 });
     }
 
-    private int rangeEnd(int firstChunk, int maxGap) {
+    private int rangeEnd(int firstChunk, int maxGapChunks) {
         int end = firstChunk;
         for (int next = firstChunk;
-                next >= 0 && next - end <= maxGap;
+                next >= 0 && next - end <= maxGapChunks;
                 next = chunks.nextSetBit(end)) {
             end = chunks.nextClearBit(next);
         }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.disk;
 
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.os.Await;
 import java.io.IOException;
 
@@ -11,7 +11,7 @@ public interface CopyMonitor {
     /** Throws if the work has been canceled. Called several times a second. */
     void checkCanceled();
 
-    default void onProgress(ByteCount bytes) {}
+    default void onProgress(ByteProgress bytes) {}
 
     /**
      * Waits until the server has capacity for another copy operation, then runs it.

@@ -2,7 +2,7 @@ package dev.belay.qemu.disk;
 
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.os.Await;
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import dev.belay.os.SparseFile;
 import java.io.IOException;
 import java.lang.foreign.Arena;
@@ -63,9 +63,9 @@ public final class DiskChecksums implements AutoCloseable {
         /**
          * Reports the bytes hashed so far.
          *
-         * @param total the bytes that have to be read, excluding holes
+         * @param totalBytes the bytes that have to be read, excluding holes
          */
-        void onProgress(long done, long total) throws IOException;
+        void onProgress(long doneBytes, long totalBytes) throws IOException;
     }
 
     /** A byte range of a disk. */
@@ -95,7 +95,7 @@ public final class DiskChecksums implements AutoCloseable {
     }
 
     /** Returns whether the file consists only of holes. */
-    public static boolean isEmpty(Path path) throws IOException {
+    public static boolean hasOnlyHoles(Path path) throws IOException {
         return SparseFile.dataChunks(path, Math.max(1, Files.size(path))).isEmpty();
     }
 
@@ -157,7 +157,7 @@ public final class DiskChecksums implements AutoCloseable {
         var dataChunkScan =
                 POOL.submit(() ->
                         SparseFile.dataChunks(path, chunkSize, ACTIVITY_COUNT::incrementAndGet));
-        var dataChunks = await(dataChunkScan, () -> listener.onProgress(0, 0));
+        var dataChunks = awaitWithProgress(dataChunkScan, () -> listener.onProgress(0, 0));
         var zeroChunkHash = hashOfZeros(chunkSize, key);
         for (int index = dataChunks.nextClearBit(0);
                 index * chunkSize < diskSize;
@@ -167,7 +167,7 @@ public final class DiskChecksums implements AutoCloseable {
                     index * HASH_BYTES,
                     remaining < chunkSize ? hashOfZeros(remaining, key) : zeroChunkHash);
         }
-        long total = dataChunks.cardinality() * chunkSize;
+        long totalBytes = dataChunks.cardinality() * chunkSize;
         long hashedBytes = 0;
         try (var file = FileChannel.open(path, openOptions(path))) {
             var inFlight = new ArrayDeque<Future<byte[]>>();
@@ -181,17 +181,17 @@ public final class DiskChecksums implements AutoCloseable {
                     long from = unsubmittedChunks.nextInt() * chunkSize;
                     inFlight.add(
                             POOL.submit(() ->
-                                    hash(
+                                    hashRange(
                                             file,
                                             new Range(from, Math.min(chunkSize, diskSize - from)),
                                             key)));
                 }
-                long done = hashedBytes;
+                long doneBytes = hashedBytes;
                 var nextHash = inFlight.remove();
                 try {
                     hashes.put(
                             index * HASH_BYTES,
-                            await(nextHash, () -> listener.onProgress(done, total)));
+                            awaitWithProgress(nextHash, () -> listener.onProgress(doneBytes, totalBytes)));
                 } catch (IOException e) {
                     if (!tolerateReadErrors || nextHash.state() != Future.State.FAILED) {
                         throw new IOException(
@@ -199,7 +199,7 @@ public final class DiskChecksums implements AutoCloseable {
                     }
                 }
                 hashedBytes += chunkSize;
-                listener.onProgress(hashedBytes, total);
+                listener.onProgress(hashedBytes, totalBytes);
             }
         }
     }
@@ -208,14 +208,14 @@ public final class DiskChecksums implements AutoCloseable {
      * Waits for the result while reporting progress, so that the caller can cancel the work or
      * detect a stall.
      */
-    private static <T> T await(Future<T> result, Await.Step reportProgress) throws IOException {
+    private static <T> T awaitWithProgress(Future<T> result, Await.Step reportProgress) throws IOException {
         while (true) {
             try {
                 return result.get(REPORT_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
             } catch (TimeoutException _) {
                 reportProgress.run();
             } catch (ExecutionException e) {
-                throw new IOException(Failures.unwrap(e).getMessage(), e);
+                throw new IOException(FutureFailures.unwrap(e).getMessage(), e);
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
                 throw new IOException("interrupted", e);
@@ -230,21 +230,21 @@ public final class DiskChecksums implements AutoCloseable {
                 : Set.of(StandardOpenOption.READ);
     }
 
-    private static byte[] hash(FileChannel file, Range range, long key) throws IOException {
+    private static byte[] hashRange(FileChannel file, Range range, long key) throws IOException {
         // An arena is exempt from the JVM's limit for direct buffers, which concurrent resyncs
         // could exhaust.
         try (var arena = Arena.ofConfined()) {
-            long bytes =
+            long bufferBytes =
                     Math.min(BUFFER_BYTES, Math.ceilDiv(range.length(), ALIGNMENT) * ALIGNMENT);
-            return hash(
+            return hashRange(
                     file,
                     range,
-                    arena.allocate(bytes, ALIGNMENT).asByteBuffer(),
+                    arena.allocate(bufferBytes, ALIGNMENT).asByteBuffer(),
                     ChunkHash.create(key));
         }
     }
 
-    private static byte[] hash(FileChannel file, Range range, ByteBuffer buffer, ChunkHash hash)
+    private static byte[] hashRange(FileChannel file, Range range, ByteBuffer buffer, ChunkHash hash)
             throws IOException {
         for (long position = range.from(); position < range.end(); ) {
             buffer.clear();

@@ -52,13 +52,13 @@ final class DiskCopyCreator {
                         .filter(marker -> marker.kind() == Marker.Kind.UNUSED)
                         .map(Marker::disks)
                         .orElse(List.of())) {
-            Files.deleteIfExists(paths.copyFile(vm, staleDisk));
+            Files.deleteIfExists(paths.diskFile(vm, staleDisk));
         }
         markers.writeMarker(
                 vm,
                 new Marker(Marker.Kind.UNUSED, epoch, disks.stream().map(DiskSpec::name).toList()));
         for (var disk : disks) {
-            Files.deleteIfExists(paths.copyFile(vm, disk));
+            Files.deleteIfExists(paths.diskFile(vm, disk));
             create(vm, disk);
         }
     }
@@ -74,42 +74,42 @@ final class DiskCopyCreator {
                 disks.stream()
                         .filter(disk ->
                                 unusedDiskNames.contains(disk.name())
-                                        || !Files.exists(paths.copyFile(vm, disk)))
+                                        || !Files.exists(paths.diskFile(vm, disk)))
                         .toList();
         if (disksToCreate.isEmpty()) {
             return;
         }
         markers.writeUnusedDisks(vm, disksToCreate.stream().map(DiskSpec::name).toList());
         for (var disk : disksToCreate) {
-            Files.deleteIfExists(paths.copyFile(vm, disk));
+            Files.deleteIfExists(paths.diskFile(vm, disk));
             create(vm, disk);
         }
     }
 
     private void create(VmName vm, DiskSpec disk) throws IOException {
-        var copyFile = paths.copyFile(vm, disk);
+        var diskFile = paths.diskFile(vm, disk);
         // Use a temporary name, so that an interrupted copy is never mistaken for the disk.
-        var partialFile = DiskCopyPaths.partialFile(copyFile);
+        var partialFile = DiskCopyPaths.partialFile(diskFile);
         Files.deleteIfExists(partialFile);
         if (disk.path().isPresent() && !importedDisks.tryLink(vm, disk, partialFile)) {
             var image = disk.path().get();
-            qemuImg.requireComplete(disk);
-            long bytes = qemuImg.dataBytes(disk, image);
-            monitor.runWhenAdmitted(bytes, () -> copy(disk, image, bytes, partialFile));
+            qemuImg.requireNotTruncated(disk);
+            long dataBytes = qemuImg.dataBytes(disk, image);
+            monitor.runWhenAdmitted(dataBytes, () -> copyImage(disk, image, dataBytes, partialFile));
         }
-        enlarge(partialFile, disk);
-        Files.move(partialFile, copyFile, StandardCopyOption.ATOMIC_MOVE);
+        enlargeFile(partialFile, disk);
+        Files.move(partialFile, diskFile, StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.directory(vm));
     }
 
     /**
      * Copies an image. If the image is part of a backup, its checksums are verified in parallel.
      */
-    private void copy(DiskSpec disk, String image, long bytes, Path target) throws IOException {
+    private void copyImage(DiskSpec disk, String image, long dataBytes, Path target) throws IOException {
         try (var verification =
                 new BackgroundVerification(
                         progress -> BackupVerification.verifyImage(Path.of(image), progress))) {
-            qemuImg.copy(disk, image, bytes, target);
+            qemuImg.copy(disk, image, dataBytes, target);
             var problem =
                     verification.await(verifiedBytes -> {
                         monitor.checkCanceled();
@@ -131,17 +131,17 @@ final class DiskCopyCreator {
     /** Grows the copies to their specified sizes. A copy is never shrunk. */
     void enlarge(VmName vm, List<DiskSpec> disks) throws IOException {
         for (var disk : disks) {
-            var copyFile = paths.copyFile(vm, disk);
-            if (Files.size(copyFile) < disk.sizeMiB() * QemuImg.MIB) {
-                enlarge(copyFile, disk);
-                log.info("{} was resized to {} MiB", copyFile, disk.sizeMiB());
+            var diskFile = paths.diskFile(vm, disk);
+            if (Files.size(diskFile) < disk.sizeMiB() * QemuImg.MIB) {
+                enlargeFile(diskFile, disk);
+                log.info("{} was resized to {} MiB", diskFile, disk.sizeMiB());
             }
         }
     }
 
-    private static void enlarge(Path copyFile, DiskSpec disk) throws IOException {
-        long length = copyFile.toFile().length();
-        DiskCopySpace.setLength(copyFile, disk, Math.max(length, disk.sizeMiB() * QemuImg.MIB));
-        DurableFile.force(copyFile, StandardOpenOption.WRITE);
+    private static void enlargeFile(Path diskFile, DiskSpec disk) throws IOException {
+        long length = diskFile.toFile().length();
+        DiskCopySpace.setLength(diskFile, disk, Math.max(length, disk.sizeMiB() * QemuImg.MIB));
+        DurableFile.force(diskFile, StandardOpenOption.WRITE);
     }
 }

@@ -70,7 +70,7 @@ public final class DiskCopyFiles {
 
     private boolean allCopiesHaveSizes(VmName vm, List<DiskSpec> disks, List<Long> sizes) {
         for (var i = 0; i < disks.size(); i++) {
-            if (!hasSize(paths.copyFile(vm, disks.get(i)), sizes.get(i))) {
+            if (!hasSize(paths.diskFile(vm, disks.get(i)), sizes.get(i))) {
                 return false;
             }
         }
@@ -100,7 +100,7 @@ public final class DiskCopyFiles {
     }
 
     private DiskSpec withoutUnneededImage(VmName vm, DiskSpec disk) {
-        return disk.kind() == DiskKind.MIRRORED && Files.exists(paths.copyFile(vm, disk))
+        return disk.kind() == DiskKind.MIRRORED && Files.exists(paths.diskFile(vm, disk))
                 // A disk without an image needs a size.
                 ? disk.withoutPath().withSizeMiB(Math.max(1, disk.sizeMiB()))
                 : disk;
@@ -126,7 +126,7 @@ public final class DiskCopyFiles {
         requireNotRolledBack(vm);
         var marker = markers.readMarker(vm);
         boolean neverCreated =
-                disks.stream().noneMatch(disk -> Files.exists(paths.copyFile(vm, disk)))
+                disks.stream().noneMatch(disk -> Files.exists(paths.diskFile(vm, disk)))
                         && (history.newDiskNames().isEmpty() || paths.diskNames(vm).isEmpty());
         if (!history.hasRun() && (neverCreated || DiskCopyMarkers.isUnused(marker))) {
             creator.createForFirstStart(vm, epoch, disks);
@@ -150,7 +150,7 @@ public final class DiskCopyFiles {
             mergeAllOverlays(vm, marker.get());
         }
         markers.recordFirstEpoch(vm, epoch);
-        markers.clearBase(vm);
+        markers.clearResyncBase(vm);
         creator.createAddedDisks(
                 vm,
                 disks.stream()
@@ -168,15 +168,15 @@ public final class DiskCopyFiles {
     private void enrollCertificates(VmSpec spec, DiskHistory history) throws IOException {
         for (var disk : spec.disks()) {
             boolean isNew = !history.hasRun() || history.newDiskNames().contains(disk.name());
-            if (disk.isFlash()
+            if (disk.isUefiVariableStore()
                     && (spec.secureBoot2023()
                             || (isNew
                                     && disk.path()
                                             .equals(
                                                     Optional.of(
-                                                            uefi.initialVariables()
+                                                            uefi.secureBootVariablesTemplate()
                                                                     .toString()))))) {
-                UefiVariables.enrollCertificates(paths.copyFile(spec.name(), disk));
+                UefiVariables.enrollCertificates(paths.diskFile(spec.name(), disk));
             }
         }
     }
@@ -197,7 +197,7 @@ public final class DiskCopyFiles {
     private void preallocate(VmName vm, List<DiskSpec> disks) {
         for (var disk : disks) {
             try {
-                DiskCopySpace.preallocate(qemuImg, paths.copyFile(vm, disk), disk)
+                DiskCopySpace.preallocate(qemuImg, paths.diskFile(vm, disk), disk)
                         .ifPresent(reason -> log.warn("A disk of {} stays thin. {}", vm, reason));
             } catch (IOException | HypervisorException e) {
                 log.warn("A disk of {} stays thin", vm, e);
@@ -209,7 +209,7 @@ public final class DiskCopyFiles {
      * Throws if the copy is missing. Recreating it from its image would silently revert the disk.
      */
     private void requireExists(VmName vm, DiskSpec disk) {
-        var copyFile = paths.copyFile(vm, disk);
+        var copyFile = paths.diskFile(vm, disk);
         if (!Files.exists(copyFile)) {
             throw new HypervisorException(
                     "Disk '%s' of %s is missing from %s, so the VM cannot start on this server. Check that the file system is mounted, or restore the file; the VM then starts automatically. If the file is lost, another server may have an older copy in the same directory. If there is no usable copy, delete and recreate the VM."
@@ -222,15 +222,15 @@ public final class DiskCopyFiles {
      * Merges any overlays and returns the disk files of a stopped VM, by disk name. The caller must
      * ensure that none of the VM's processes is running on this server.
      */
-    public Map<String, Path> offlineFiles(VmSpec spec, DiskHistory history) throws IOException {
+    public Map<String, Path> prepareOfflineFiles(VmSpec spec, DiskHistory history) throws IOException {
         var vm = spec.name();
         var files =
                 mirroredDisks(spec).stream()
-                        .collect(toMap(DiskSpec::name, disk -> paths.copyFile(vm, disk)));
+                        .collect(toMap(DiskSpec::name, disk -> paths.diskFile(vm, disk)));
         var marker = markers.readMarker(vm);
-        if (!formerVmDisks.belongsToVm(vm, history)
+        if (!formerVmDisks.ownsDirectory(vm, history)
                 || Files.exists(paths.rollbackFile(vm))
-                || marker.filter(existingMarker -> existingMarker.kind() != Marker.Kind.OVERLAID)
+                || marker.filter(current -> current.kind() != Marker.Kind.OVERLAID)
                         .isPresent()
                 || !files.values().stream().allMatch(Files::exists)) {
             throw new HypervisorException(
@@ -246,7 +246,7 @@ public final class DiskCopyFiles {
 
     /** Records that a guest may write to the VM's copies from now on. */
     public void markInUse(VmName vm) throws IOException {
-        markers.clearBase(vm);
+        markers.clearResyncBase(vm);
         markers.clearUnusedDisks(vm);
         if (DiskCopyMarkers.isUnused(markers.readMarker(vm))) {
             markers.removeMarker(vm);
@@ -269,7 +269,7 @@ public final class DiskCopyFiles {
     private void mergeOverlays(VmName vm, String disk, Epoch epoch) throws IOException {
         var overlays =
                 List.of(paths.activeOverlay(vm, disk, epoch), paths.hiddenOverlay(vm, disk, epoch));
-        if (!Files.exists(paths.copyFile(vm, disk)) && overlays.stream().noneMatch(Files::exists)) {
+        if (!Files.exists(paths.diskFile(vm, disk)) && overlays.stream().noneMatch(Files::exists)) {
             // An operator detached this disk from the VM and deleted its files. The callers have
             // already checked that all attached disks exist.
             return;
@@ -290,11 +290,11 @@ public final class DiskCopyFiles {
             }
         }
         qemuImg.requireOverlayOf(disk, overlays.getFirst(), overlays.getLast(), "qcow2");
-        qemuImg.requireOverlayOf(disk, overlays.getLast(), paths.copyFile(vm, disk), "raw");
+        qemuImg.requireOverlayOf(disk, overlays.getLast(), paths.diskFile(vm, disk), "raw");
         for (var file : overlays) {
             qemuImg.commit(disk, file);
         }
-        DurableFile.force(paths.copyFile(vm, disk), StandardOpenOption.WRITE);
+        DurableFile.force(paths.diskFile(vm, disk), StandardOpenOption.WRITE);
     }
 
     // --- Receiving a sync ---
@@ -331,26 +331,26 @@ public final class DiskCopyFiles {
         for (var disk : disks) {
             sizes.add(
                     spec.adopted()
-                            .filter(_ -> disk.isFlash())
+                            .filter(_ -> disk.isUefiVariableStore())
                             .map(AdoptedDomain::flashBytes)
                             .orElseGet(() -> requiredCopySize(vm, disk)));
         }
         var baseEpoch =
                 allCopiesHaveSizes(vm, disks, sizes)
-                        ? markers.baseEpoch(vm, Files.exists(paths.flushCounter(vm)))
+                        ? markers.resyncBaseEpoch(vm, Files.exists(paths.flushCounter(vm)))
                         : Optional.<Epoch>empty();
-        mergeDetachedDisks(vm, disks);
+        mergeOverlaysOfDetachedDisks(vm, disks);
         markers.writeMarker(
                 vm,
                 new Marker(
                         Marker.Kind.FILLING, epoch, disks.stream().map(DiskSpec::name).toList()));
-        markers.clearBase(vm);
+        markers.clearResyncBase(vm);
         markers.clearUnusedDisks(vm);
         markers.clearRolledBack(vm);
         paths.removeOverlays(vm);
         for (var i = 0; i < disks.size(); i++) {
             var disk = disks.get(i);
-            var copyFile = paths.copyFile(vm, disk);
+            var copyFile = paths.diskFile(vm, disk);
             if (!hasSize(copyFile, sizes.get(i))) {
                 if (Files.exists(copyFile) && Files.size(copyFile) > sizes.get(i)) {
                     log.warn(
@@ -383,15 +383,15 @@ public final class DiskCopyFiles {
      */
     private long requiredCopySize(VmName vm, DiskSpec disk) {
         long specifiedBytes = disk.sizeMiB() * QemuImg.MIB;
-        long localBytes = paths.copyFile(vm, disk).toFile().length();
+        long localBytes = paths.diskFile(vm, disk).toFile().length();
         if (specifiedBytes > 0 && specifiedBytes == localBytes) {
             return specifiedBytes;
         }
         if (disk.path().map(Path::of).filter(image -> !Files.isReadable(image)).isEmpty()) {
-            return qemuImg.size(disk);
+            return qemuImg.sizeBytes(disk);
         }
-        if (disk.isFlash() && localBytes == 0) {
-            return uefi.initialVariables().toFile().length();
+        if (disk.isUefiVariableStore() && localBytes == 0) {
+            return uefi.secureBootVariablesTemplate().toFile().length();
         }
         if (specifiedBytes == 0 && localBytes == 0) {
             throw new HypervisorException(
@@ -406,10 +406,10 @@ public final class DiskCopyFiles {
      * Merges the overlays of disks that have been detached from the VM, so that those disks are
      * complete if they are ever reattached.
      */
-    private void mergeDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
+    private void mergeOverlaysOfDetachedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var names = disks.stream().map(DiskSpec::name).toList();
         var marker = markers.readMarker(vm);
-        if (marker.filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)
+        if (marker.filter(current -> current.kind() == Marker.Kind.OVERLAID)
                 .isPresent()) {
             for (var disk : marker.get().disks()) {
                 if (!names.contains(disk)) {
@@ -423,7 +423,7 @@ public final class DiskCopyFiles {
     public void markSynced(VmName vm, Epoch epoch) throws IOException {
         synchronized (lockFor(vm)) {
             if (markers.isMarked(vm, Marker.Kind.FILLING, epoch)) {
-                markers.recordBase(vm, epoch);
+                markers.recordResyncBase(vm, epoch);
                 markers.recordSyncedEpoch(vm, epoch);
                 markers.removeMarker(vm);
             }
@@ -444,15 +444,15 @@ public final class DiskCopyFiles {
      *
      * @return all disks that are now marked, including unmerged disks from an earlier call
      */
-    public List<String> markOverlaid(VmName vm, Epoch epoch, List<String> disks)
+    public List<String> markOverlaysUnmerged(VmName vm, Epoch epoch, List<String> disks)
             throws IOException {
         synchronized (lockFor(vm)) {
-            var markedDisks = overlaidDisks(vm, epoch);
+            var markedDisks = unmergedDisks(vm, epoch);
             var allDisks = new TreeSet<>(markedDisks);
             allDisks.addAll(disks);
             if (allDisks.size() > markedDisks.size()) {
                 // Writing the marker also makes this deletion durable.
-                Files.deleteIfExists(paths.baseFile(vm));
+                Files.deleteIfExists(paths.resyncBaseFile(vm));
                 markers.writeMarker(
                         vm, new Marker(Marker.Kind.OVERLAID, epoch, List.copyOf(allDisks)));
             }
@@ -460,11 +460,11 @@ public final class DiskCopyFiles {
         }
     }
 
-    private List<String> overlaidDisks(VmName vm, Epoch epoch) throws IOException {
+    private List<String> unmergedDisks(VmName vm, Epoch epoch) throws IOException {
         return markers.readMarker(vm)
-                .filter(existingMarker ->
-                        existingMarker.kind() == Marker.Kind.OVERLAID
-                                && existingMarker.epoch().equals(epoch))
+                .filter(current ->
+                        current.kind() == Marker.Kind.OVERLAID
+                                && current.epoch().equals(epoch))
                 .map(Marker::disks)
                 .orElse(List.of());
     }
@@ -475,11 +475,11 @@ public final class DiskCopyFiles {
      */
     public void markMerged(VmName vm, Epoch epoch, DiskSpec disk) throws IOException {
         synchronized (lockFor(vm)) {
-            var remaining = new TreeSet<>(overlaidDisks(vm, epoch));
+            var remaining = new TreeSet<>(unmergedDisks(vm, epoch));
             if (!remaining.remove(disk.name())) {
                 return;
             }
-            DurableFile.force(paths.copyFile(vm, disk), StandardOpenOption.WRITE);
+            DurableFile.force(paths.diskFile(vm, disk), StandardOpenOption.WRITE);
             if (remaining.isEmpty()) {
                 markers.removeMarker(vm);
             } else {
@@ -549,7 +549,7 @@ public final class DiskCopyFiles {
      * Moves all copies aside without deleting them, because they belong to a cluster that this
      * server has left.
      */
-    public void setAllAside() throws IOException {
+    public void moveAllAside() throws IOException {
         for (var directory : paths.directories()) {
             var vm = paths.vmOf(directory);
             if (vm.isPresent()) {
@@ -565,7 +565,7 @@ public final class DiskCopyFiles {
     public void flushAll() throws IOException {
         for (var vm : listVms()) {
             try {
-                markers.flushAndRecordBase(vm);
+                markers.recordFinalResyncBase(vm);
             } catch (IOException e) {
                 log.warn(
                         "Disk copies in {} will need a comparison or a full resync: {}",
@@ -578,7 +578,7 @@ public final class DiskCopyFiles {
     private void removeStaleOverlays(VmName vm) {
         try {
             if (markers.readMarker(vm)
-                    .filter(existingMarker -> existingMarker.kind() == Marker.Kind.OVERLAID)
+                    .filter(current -> current.kind() == Marker.Kind.OVERLAID)
                     .isEmpty()) {
                 paths.removeOverlays(vm);
             }

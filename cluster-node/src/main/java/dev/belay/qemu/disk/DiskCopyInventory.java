@@ -61,7 +61,7 @@ public final class DiskCopyInventory {
         for (var directory :
                 Files.exists(paths.directory(vm))
                         ? List.<Path>of()
-                        : paths.setAsideDirectories(vm)) {
+                        : paths.movedAsideDirectories(vm)) {
             if (paths.isFromPreviousCluster(vm, directory)) {
                 for (var disk : DiskCopyPaths.diskNames(directory)) {
                     if (blankDiskNames.contains(disk)) {
@@ -73,15 +73,15 @@ public final class DiskCopyInventory {
         return warnings;
     }
 
-    private static String reuseHint(VmName vm, Path directory, String disk) throws IOException {
-        var copyFile = DiskCopyPaths.copyFile(directory, disk);
+    private static String reuseHint(VmName vm, Path directory, String diskName) throws IOException {
+        var copyFile = DiskCopyPaths.diskFile(directory, diskName);
         return "The VM starts with new disks. VM '%s' from a previous cluster left its disk '%s' at %s, last modified %s%s. To reuse that disk, find the newest version across all servers and specify a copy of it as the disk's image"
                 .formatted(
                         vm,
-                        disk,
+                        diskName,
                         copyFile,
                         lastModified(copyFile),
-                        isComplete(DiskCopyMarkers.readMarker(directory), disk)
+                        isComplete(DiskCopyMarkers.readMarker(directory), diskName)
                                 ? ""
                                 : " (incomplete)");
     }
@@ -90,9 +90,9 @@ public final class DiskCopyInventory {
         return Files.getLastModifiedTime(copyFile).toInstant().truncatedTo(ChronoUnit.SECONDS);
     }
 
-    private static boolean isComplete(Optional<Marker> marker, String disk) {
+    private static boolean isComplete(Optional<Marker> marker, String diskName) {
         return marker.filter(existingMarker -> existingMarker.kind() != Marker.Kind.UNUSED)
-                .filter(existingMarker -> existingMarker.disks().contains(disk))
+                .filter(existingMarker -> existingMarker.disks().contains(diskName))
                 .isEmpty();
     }
 
@@ -105,19 +105,19 @@ public final class DiskCopyInventory {
         try {
             var firstEpoch = DiskCopyMarkers.firstEpoch(directory);
             var marker = DiskCopyMarkers.readMarker(directory);
-            for (var disk : DiskCopyPaths.diskNames(directory).stream().sorted().toList()) {
-                var copyFile = DiskCopyPaths.copyFile(directory, disk);
+            for (var diskName : DiskCopyPaths.diskNames(directory).stream().sorted().toList()) {
+                var copyFile = DiskCopyPaths.diskFile(directory, diskName);
                 files.add(
                         new DiskFile(
                                 vm,
-                                disk,
+                                diskName,
                                 copyFile.toString(),
                                 !directory.equals(paths.directory(vm)),
                                 firstEpoch,
                                 mebibytes(Files.size(copyFile)),
-                                mebibytes(qemuImg.allocatedBytes(disk, copyFile)),
+                                mebibytes(qemuImg.allocatedBytes(diskName, copyFile)),
                                 lastModified(copyFile),
-                                isComplete(marker, disk)));
+                                isComplete(marker, diskName)));
             }
         } catch (IOException | HypervisorException e) {
             log.warn("Cannot scan {}", directory, e);
@@ -138,12 +138,12 @@ public final class DiskCopyInventory {
     public void remove(DiskFile file) throws IOException {
         var directory =
                 file.movedAside()
-                        ? paths.setAsideDirectories(file.vm()).stream()
+                        ? paths.movedAsideDirectories(file.vm()).stream()
                                 .filter(candidate -> file.path().startsWith(candidate + "/"))
                                 .findFirst()
                                 .orElse(paths.directory(file.vm()))
                         : paths.directory(file.vm());
-        var copyFile = DiskCopyPaths.copyFile(directory, file.disk());
+        var copyFile = DiskCopyPaths.diskFile(directory, file.disk());
         if (!copyFile.toString().equals(file.path()) || !Files.exists(copyFile)) {
             return;
         }

@@ -185,10 +185,10 @@ final class DiskCopyMarkers {
         }
     }
 
-    void recordBase(VmName vm, Epoch epoch) throws IOException {
+    void recordResyncBase(VmName vm, Epoch epoch) throws IOException {
         flush(vm);
         DurableFile.write(
-                paths.baseFile(vm),
+                paths.resyncBaseFile(vm),
                 StoredJson.MAPPER.writeValueAsString(
                         new ResyncBase(
                                 epoch,
@@ -199,23 +199,23 @@ final class DiskCopyMarkers {
 
     private void flush(VmName vm) throws IOException {
         for (var disk : paths.diskNames(vm)) {
-            DurableFile.force(paths.copyFile(vm, disk), StandardOpenOption.WRITE);
+            DurableFile.force(paths.diskFile(vm, disk), StandardOpenOption.WRITE);
         }
     }
 
     /**
-     * Flushes the copies, so that {@link #baseEpoch} stays valid after a reboot. Call this only
+     * Flushes the copies, so that {@link #resyncBaseEpoch} stays valid after a reboot. Call this only
      * when nothing writes to the copies anymore.
      */
-    void flushAndRecordBase(VmName vm) throws IOException {
-        var base = baseEpoch(vm, false);
-        if (base.isPresent()) {
+    void recordFinalResyncBase(VmName vm) throws IOException {
+        var baseEpoch = resyncBaseEpoch(vm, false);
+        if (baseEpoch.isPresent()) {
             flush(vm);
             DurableFile.write(
-                    paths.baseFile(vm),
+                    paths.resyncBaseFile(vm),
                     StoredJson.MAPPER.writeValueAsString(
                             new ResyncBase(
-                                    base.get(),
+                                    baseEpoch.get(),
                                     HostBoot.currentId(),
                                     fingerprints(vm, CONTENT_ATTRIBUTES),
                                     Map.of())));
@@ -232,7 +232,7 @@ final class DiskCopyMarkers {
         for (var disk : paths.diskNames(vm)) {
             var values =
                     Files.readAttributes(
-                            paths.copyFile(vm, disk), "unix:" + String.join(",", attributes));
+                            paths.diskFile(vm, disk), "unix:" + String.join(",", attributes));
             fingerprints.put(
                     disk,
                     attributes.stream()
@@ -242,8 +242,8 @@ final class DiskCopyMarkers {
         return fingerprints;
     }
 
-    void clearBase(VmName vm) throws IOException {
-        if (Files.deleteIfExists(paths.baseFile(vm))) {
+    void clearResyncBase(VmName vm) throws IOException {
+        if (Files.deleteIfExists(paths.resyncBaseFile(vm))) {
             DurableFile.force(paths.directory(vm));
         }
     }
@@ -255,12 +255,12 @@ final class DiskCopyMarkers {
      * @param unflushedWritesTracked whether the primary can resend unflushed writes, which this
      *     server may have lost in a power failure
      */
-    Optional<Epoch> baseEpoch(VmName vm, boolean unflushedWritesTracked) throws IOException {
+    Optional<Epoch> resyncBaseEpoch(VmName vm, boolean unflushedWritesTracked) throws IOException {
         if (readMarker(vm).isPresent()) {
             return Optional.empty();
         }
         var bootId = HostBoot.currentId();
-        var base = read(paths.baseFile(vm), ResyncBase.class);
+        var base = read(paths.resyncBaseFile(vm), ResyncBase.class);
         boolean isValid =
                 base.isPresent()
                         && (base.get().bootId().equals(bootId)
@@ -285,7 +285,7 @@ final class DiskCopyMarkers {
      */
     static void markRolledBack(Path directory) throws IOException {
         DurableFile.write(directory.resolve(DiskCopyPaths.ROLLBACK_FILE), "");
-        if (Files.deleteIfExists(directory.resolve(DiskCopyPaths.BASE_FILE))) {
+        if (Files.deleteIfExists(directory.resolve(DiskCopyPaths.RESYNC_BASE_FILE))) {
             DurableFile.force(directory);
         }
     }

@@ -23,7 +23,7 @@ public final class DiskCopyPaths {
     static final String FIRST_EPOCH_FILE = "since.json";
     static final String MARKER_FILE = "mark.json";
     private static final String SYNCED_EPOCH_FILE = "filled.json";
-    static final String BASE_FILE = "base.json";
+    static final String RESYNC_BASE_FILE = "base.json";
     private static final String UNUSED_DISKS_FILE = "unused.json";
     private static final String FLUSH_COUNTER_FILE = "flushes";
     static final String ROLLBACK_FILE = "was-set-back";
@@ -48,15 +48,15 @@ public final class DiskCopyPaths {
         return root.resolve(vm.value());
     }
 
-    Path copyFile(VmName vm, DiskSpec disk) {
-        return copyFile(vm, disk.name());
+    Path diskFile(VmName vm, DiskSpec disk) {
+        return diskFile(vm, disk.name());
     }
 
-    Path copyFile(VmName vm, String disk) {
-        return copyFile(directory(vm), disk);
+    Path diskFile(VmName vm, String disk) {
+        return diskFile(directory(vm), disk);
     }
 
-    static Path copyFile(Path directory, String disk) {
+    static Path diskFile(Path directory, String disk) {
         return directory.resolve(disk + COPY_SUFFIX);
     }
 
@@ -123,8 +123,8 @@ public final class DiskCopyPaths {
      * Returns the file that records the base epoch, which is the epoch whose data the copies hold.
      * The file is deleted before another instance may write to the copies.
      */
-    Path baseFile(VmName vm) {
-        return directory(vm).resolve(BASE_FILE);
+    Path resyncBaseFile(VmName vm) {
+        return directory(vm).resolve(RESYNC_BASE_FILE);
     }
 
     /**
@@ -181,7 +181,7 @@ public final class DiskCopyPaths {
                         Pattern.quote(vm + SET_ASIDE_INFIX)
                                 + "e([0-9]{1,18})"
                                 + Pattern.quote(ORIGIN_INFIX + originVm));
-        return setAsideDirectories(vm).stream()
+        return movedAsideDirectories(vm).stream()
                 .filter(directory -> {
                     var matcher = pattern.matcher(directory.getFileName().toString());
                     return matcher.matches()
@@ -212,7 +212,7 @@ public final class DiskCopyPaths {
         }
     }
 
-    List<Path> setAsideDirectories(VmName vm) throws IOException {
+    List<Path> movedAsideDirectories(VmName vm) throws IOException {
         if (!Files.isDirectory(root)) {
             return List.of();
         }
@@ -271,7 +271,7 @@ public final class DiskCopyPaths {
      */
     static List<Path> metadataFiles(Path directory) {
         return Stream.of(
-                        BASE_FILE,
+                        RESYNC_BASE_FILE,
                         FLUSH_COUNTER_FILE,
                         SYNCED_EPOCH_FILE,
                         UNUSED_DISKS_FILE,
@@ -297,8 +297,8 @@ public final class DiskCopyPaths {
     }
 
     /** Returns the temporary path under which a copy is written until it is complete. */
-    static Path partialFile(Path copyFile) {
-        return copyFile.resolveSibling(copyFile.getFileName() + PARTIAL_SUFFIX);
+    static Path partialFile(Path diskFile) {
+        return diskFile.resolveSibling(diskFile.getFileName() + PARTIAL_SUFFIX);
     }
 
     static void removePartialFiles(Path directory) throws IOException {

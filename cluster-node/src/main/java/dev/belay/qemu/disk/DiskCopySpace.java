@@ -49,33 +49,33 @@ public final class DiskCopySpace {
      * capacity, because the free space may change before the disk is created.
      */
     public CapacityResult checkCapacity(VmName vm, DiskSpec disk) throws IOException {
-        long size = qemuImg.size(disk);
-        var shortage =
+        long sizeBytes = qemuImg.sizeBytes(disk);
+        var preallocationProblem =
                 preallocationProblem(
                         qemuImg,
-                        paths.copyFile(vm, disk),
+                        paths.diskFile(vm, disk),
                         Files.createDirectories(paths.root()),
                         disk,
-                        size);
-        if (shortage.isPresent()) {
-            return new Insufficient(shortage.get());
+                        sizeBytes);
+        if (preallocationProblem.isPresent()) {
+            return new Insufficient(preallocationProblem.get());
         }
-        if (paths.copyFile(vm, disk).toFile().length() >= size) {
+        if (paths.diskFile(vm, disk).toFile().length() >= sizeBytes) {
             return new Sufficient();
         }
         var directory = Files.createDirectories(paths.root());
-        var spaceProblem = DiskSensor.spaceProblem(directory);
+        var spaceProblem = DiskSensor.findSpaceProblem(directory);
         if (spaceProblem.isPresent()) {
             return new Insufficient(
                     "Disk '%s' cannot be stored in %s: %s"
                             .formatted(disk.name(), directory, spaceProblem.get()));
         }
-        var fileSizeProblem = fileSizeProblem(directory, disk, size);
+        var fileSizeProblem = fileSizeProblem(directory, disk, sizeBytes);
         if (fileSizeProblem.isPresent()) {
             return new Insufficient(fileSizeProblem.get());
         }
         long totalBytes = Files.getFileStore(directory).getTotalSpace();
-        if (size <= totalBytes) {
+        if (sizeBytes <= totalBytes) {
             return new Sufficient();
         }
         long dataBytes =
@@ -94,7 +94,7 @@ public final class DiskCopySpace {
                         "Disk '%s' can grow to %s, but the file system at %s has a capacity of only %s. The VM is paused if the file system fills up"
                                 .formatted(
                                         disk.name(),
-                                        formatSize(size),
+                                        formatSize(sizeBytes),
                                         directory,
                                         formatSize(totalBytes)));
     }
@@ -103,14 +103,14 @@ public final class DiskCopySpace {
      * Returns an error message if there is not enough free space to restore the VM's disks from
      * their backup. A restore keeps the old disks, so it cannot reuse their space.
      */
-    public Optional<String> restoreProblem(VmSpec spec) {
+    public Optional<String> spaceProblemForRestore(VmSpec spec) {
         long neededBytes =
                 spec.disks().stream()
                         .filter(disk -> disk.kind() == DiskKind.MIRRORED && disk.sizeMiB() > 0)
                         .flatMap(disk -> disk.path().stream())
                         .map(image -> new BackupDirectory(Path.of(image).resolveSibling("")))
                         .distinct()
-                        .mapToLong(BackupDirectory::restoredBytes)
+                        .mapToLong(BackupDirectory::restoredSizeBytes)
                         .sum();
         long freeBytes = neededBytes == 0 ? 0 : paths.root().toFile().getUsableSpace();
         return Optional.of(
@@ -126,28 +126,28 @@ public final class DiskCopySpace {
      * Preallocates the disk's space if the specification requests preallocation. Returns an error
      * message on failure.
      */
-    static Optional<String> preallocate(QemuImg qemuImg, Path copyFile, DiskSpec disk)
+    static Optional<String> preallocate(QemuImg qemuImg, Path diskFile, DiskSpec disk)
             throws IOException {
-        var shortage =
+        var preallocationProblem =
                 preallocationProblem(
-                        qemuImg, copyFile, copyFile.resolveSibling(""), disk, Files.size(copyFile));
+                        qemuImg, diskFile, diskFile.resolveSibling(""), disk, Files.size(diskFile));
         if (disk.preallocate()
-                && shortage.isEmpty()
-                && !SparseFile.allocate(copyFile, 0, Files.size(copyFile))) {
+                && preallocationProblem.isEmpty()
+                && !SparseFile.allocate(diskFile, 0, Files.size(diskFile))) {
             return Optional.of(
-                    "The file system of %s does not support preallocation.".formatted(copyFile));
+                    "The file system of %s does not support preallocation.".formatted(diskFile));
         }
-        return shortage;
+        return preallocationProblem;
     }
 
     private static Optional<String> preallocationProblem(
-            QemuImg qemuImg, Path copyFile, Path directory, DiskSpec disk, long size)
+            QemuImg qemuImg, Path diskFile, Path directory, DiskSpec disk, long sizeBytes)
             throws IOException {
         if (!disk.preallocate()) {
             return Optional.empty();
         }
         long neededBytes =
-                size - (Files.exists(copyFile) ? qemuImg.allocatedBytes(disk.name(), copyFile) : 0);
+                sizeBytes - (Files.exists(diskFile) ? qemuImg.allocatedBytes(disk.name(), diskFile) : 0);
         long freeBytes = Files.getFileStore(directory).getUsableSpace();
         return neededBytes <= Math.max(0, freeBytes - SPARE_BYTES)
                 ? Optional.empty()
@@ -173,15 +173,15 @@ public final class DiskCopySpace {
         }
     }
 
-    private static Optional<String> fileSizeProblem(Path directory, DiskSpec disk, long size)
+    private static Optional<String> fileSizeProblem(Path directory, DiskSpec disk, long sizeBytes)
             throws IOException {
-        long maxBytes = probeMaxFileSize(directory, size);
-        return maxBytes < size
+        long maxBytes = probeMaxFileSize(directory, sizeBytes);
+        return maxBytes < sizeBytes
                 ? Optional.of(
                         "Disk '%s' is %s, but the file system at %s has a maximum file size of %s. Reduce the disk size (sizeMiB is in MiB) or store the disks on another file system, such as XFS."
                                 .formatted(
                                         disk.name(),
-                                        formatSize(size),
+                                        formatSize(sizeBytes),
                                         directory,
                                         formatSize(maxBytes)))
                 : Optional.empty();
@@ -220,14 +220,14 @@ public final class DiskCopySpace {
 
     private static String formatSize(long bytes) {
         double amount = (double) bytes / QemuImg.MIB;
-        var unit = 0;
-        while (amount >= KIB && unit < 2) {
+        var unitIndex = 0;
+        while (amount >= KIB && unitIndex < 2) {
             amount /= KIB;
-            unit++;
+            unitIndex++;
         }
         return String.format(Locale.ROOT, "%.1f", Math.floor(10 * amount) / 10).replace(".0", "")
                 + " "
-                + "MGT".charAt(unit)
+                + "MGT".charAt(unitIndex)
                 + "iB";
     }
 }

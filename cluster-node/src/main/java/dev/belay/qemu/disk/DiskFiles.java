@@ -5,7 +5,7 @@ import static java.util.stream.Collectors.toMap;
 import com.sun.nio.file.ExtendedOpenOption;
 import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
@@ -55,7 +55,7 @@ public final class DiskFiles {
     public Path file(VmName vm, DiskSpec disk, Epoch epoch) {
         return switch (disk.kind()) {
             case EPHEMERAL -> overlayFile(settings.disksDir(), vm, disk, epoch);
-            case MIRRORED -> diskCopies.paths().copyFile(vm, disk);
+            case MIRRORED -> diskCopies.paths().diskFile(vm, disk);
             case SHARED, LOCAL -> Path.of(disk.path().orElseThrow());
         };
     }
@@ -109,15 +109,15 @@ public final class DiskFiles {
      * a time.
      */
     public static List<Integer> writableSharedIndexes(VmSpec spec) {
-        return indexes(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
+        return diskIndexes(spec, disk -> disk.kind() == DiskKind.SHARED && !disk.readOnly());
     }
 
     /**
      * Returns the indexes of the disks that the target QEMU cannot open until a migration has
      * completed.
      */
-    public static List<Integer> openedAfterMigrationIndexes(VmSpec spec) {
-        return indexes(
+    public static List<Integer> indexesOpenedAfterMigration(VmSpec spec) {
+        return diskIndexes(
                 spec,
                 disk ->
                         disk.kind() == DiskKind.SHARED
@@ -129,15 +129,15 @@ public final class DiskFiles {
      * Returns the indexes of the disks that a server can open while the VM runs on another server.
      */
     public static List<Integer> concurrentlyOpenableIndexes(VmSpec spec) {
-        return indexes(spec, disk -> disk.kind().isCreatedByBelay() || disk.readOnly());
+        return diskIndexes(spec, disk -> disk.kind().isCreatedByBelay() || disk.readOnly());
     }
 
     /** Returns the indexes of the disks that are copied when the VM migrates. */
-    public static List<Integer> copiedOnMigrationIndexes(VmSpec spec) {
-        return indexes(spec, disk -> disk.kind().isCreatedByBelay());
+    public static List<Integer> indexesCopiedOnMigration(VmSpec spec) {
+        return diskIndexes(spec, disk -> disk.kind().isCreatedByBelay());
     }
 
-    private static List<Integer> indexes(VmSpec spec, Predicate<DiskSpec> filter) {
+    private static List<Integer> diskIndexes(VmSpec spec, Predicate<DiskSpec> filter) {
         return IntStream.range(0, spec.disks().size())
                 .filter(index -> filter.test(spec.disks().get(index)))
                 .boxed()
@@ -145,15 +145,15 @@ public final class DiskFiles {
     }
 
     /** Records that the guest may write to its disks from now on. */
-    public void markInUse(RunRight runRight) throws IOException {
-        diskCopies.markInUse(runRight.vm());
+    public void markInUse(ReplicaId replicaId) throws IOException {
+        diskCopies.markInUse(replicaId.vm());
     }
 
     /** Returns a map from disk index to size in bytes. */
     public Map<Integer, Long> sizesOfDisksOpenedAfterMigration(VmSpec spec) {
         var qemuImg = new QemuImg(settings);
-        return openedAfterMigrationIndexes(spec).stream()
-                .collect(toMap(index -> index, index -> qemuImg.size(spec.disks().get(index))));
+        return indexesOpenedAfterMigration(spec).stream()
+                .collect(toMap(index -> index, index -> qemuImg.sizeBytes(spec.disks().get(index))));
     }
 
     /**
@@ -191,10 +191,10 @@ public final class DiskFiles {
     private void createOverlay(DiskSpec disk, Path overlay) throws IOException {
         Files.deleteIfExists(overlay);
         var command = QemuImgCommand.of(settings, "create", "-q", "-f", "qcow2");
-        disk.path().ifPresent(image -> command.with("-b", image, "-F", disk.format()));
-        command.with(overlay.toString());
+        disk.path().ifPresent(image -> command.withArgs("-b", image, "-F", disk.format()));
+        command.withArgs(overlay.toString());
         if (disk.sizeMiB() > 0) {
-            command.with(disk.sizeMiB() + "M");
+            command.withArgs(disk.sizeMiB() + "M");
         }
         var result = command.run(settings.timeout());
         if (!result.isSuccess()) {
@@ -226,9 +226,9 @@ public final class DiskFiles {
      * Returns whether Java's direct I/O accepts blocks of this size. Java requires multiples of the
      * file system's block size, and ZFS reports its much larger record size as the block size.
      */
-    static boolean supportsDirectIoBlockSize(Path file, int bytes) {
+    static boolean supportsDirectIoBlockSize(Path file, int blockBytes) {
         try {
-            return Files.getFileStore(file).getBlockSize() <= bytes;
+            return Files.getFileStore(file).getBlockSize() <= blockBytes;
         } catch (IOException e) {
             return false;
         }

@@ -54,8 +54,8 @@ public final class DiskSensor implements Sensor {
     @Override
     public List<Component> poll() {
         return List.of(
-                mountProblem()
-                        .or(() -> writeProblem(disksDir))
+                findMountProblem()
+                        .or(() -> findWriteProblem(disksDir))
                         .map(reason -> component(Health.FAILED, reason))
                         .orElseGet(() -> component(Health.HEALTHY, lowSpaceWarning())));
     }
@@ -75,16 +75,16 @@ public final class DiskSensor implements Sensor {
      * Returns why no new data can be written to the directory. Blocks for as long as the disk
      * hangs.
      */
-    static Optional<String> writeProblem(Path disksDir) {
+    static Optional<String> findWriteProblem(Path disksDir) {
         try {
             DiskStallDetector.writeProbe(disksDir);
-            return spaceProblem(disksDir);
+            return findSpaceProblem(disksDir);
         } catch (IOException e) {
             return Optional.of("not writable: " + e.getMessage());
         }
     }
 
-    static Optional<String> spaceProblem(Path disksDir) {
+    static Optional<String> findSpaceProblem(Path disksDir) {
         return disksDir.toFile().getUsableSpace() < MIN_FREE_BYTES
                 ? Optional.of(FULL_MESSAGE)
                 : Optional.empty();
@@ -94,7 +94,7 @@ public final class DiskSensor implements Sensor {
      * Detects that the disk storage is not mounted. New VM disks would then end up on the root file
      * system.
      */
-    private Optional<String> mountProblem() {
+    private Optional<String> findMountProblem() {
         return mounts.refresh()
                 .findMissingMount(disksDir)
                 .map(mount -> "%s is listed in /etc/fstab but is not mounted".formatted(mount));

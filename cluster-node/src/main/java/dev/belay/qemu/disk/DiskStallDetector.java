@@ -43,7 +43,7 @@ public final class DiskStallDetector {
      * stalled. Measuring elapsed time instead would blame the disk whenever the whole server was
      * paused.
      */
-    public record Threshold(Duration pollInterval, int missedPolls) {
+    public record Threshold(Duration pollInterval, int missedPollLimit) {
         /** Returns a threshold that is reached in less than the given time. */
         public static Threshold within(Duration timeout) {
             return new Threshold(timeout.dividedBy(5), 4);
@@ -54,7 +54,7 @@ public final class DiskStallDetector {
     private final Threshold threshold;
     private final BooleanSupplier isDiskInUse;
     private final Consumer<Boolean> stallListener;
-    private final AtomicBoolean watching = new AtomicBoolean();
+    private final AtomicBoolean isPolling = new AtomicBoolean();
 
     /**
      * Creates a detector.
@@ -75,7 +75,7 @@ public final class DiskStallDetector {
 
     /** Starts polling in the background. Polling stops when the disk is no longer in use. */
     public void start() {
-        if (isDiskInUse.getAsBoolean() && watching.compareAndSet(false, true)) {
+        if (isDiskInUse.getAsBoolean() && isPolling.compareAndSet(false, true)) {
             Thread.ofVirtual().name("disk-watch").start(this::watch);
         }
     }
@@ -84,7 +84,7 @@ public final class DiskStallDetector {
         try {
             pollWhileInUse();
         } finally {
-            watching.set(false);
+            isPolling.set(false);
         }
         // start() does nothing while the flag is set, so a call may have been missed just now.
         // Repeat it.
@@ -92,27 +92,27 @@ public final class DiskStallDetector {
     }
 
     private void pollWhileInUse() {
-        var probe = CompletableFuture.<Void>completedFuture(null);
+        var testWrite = CompletableFuture.<Void>completedFuture(null);
         int missedPolls = 0;
         while (Await.sleepMillis(threshold.pollInterval().toMillis())
                 && isDiskInUse.getAsBoolean()) {
-            if (probe.isDone()) {
-                if (missedPolls >= threshold.missedPolls()) {
+            if (testWrite.isDone()) {
+                if (missedPolls >= threshold.missedPollLimit()) {
                     log.info("Storage at {} has recovered", directory);
                 }
                 missedPolls = 0;
                 // Use a platform thread, because the write may block forever.
-                probe =
+                testWrite =
                         CompletableFuture.runAsync(
                                 this::writeProbeIgnoringErrors,
                                 DiskStallDetector::runOnPlatformThread);
-            } else if (++missedPolls == threshold.missedPolls()) {
+            } else if (++missedPolls == threshold.missedPollLimit()) {
                 log.warn(
                         "Storage at {} has not responded for {} ms",
                         directory,
-                        threshold.pollInterval().multipliedBy(threshold.missedPolls()).toMillis());
+                        threshold.pollInterval().multipliedBy(threshold.missedPollLimit()).toMillis());
             }
-            stallListener.accept(missedPolls >= threshold.missedPolls());
+            stallListener.accept(missedPolls >= threshold.missedPollLimit());
         }
     }
 
@@ -135,7 +135,7 @@ public final class DiskStallDetector {
     static boolean canWrite(Path directory, Duration timeout) {
         var check =
                 CompletableFuture.supplyAsync(
-                        () -> DiskSensor.writeProblem(directory),
+                        () -> DiskSensor.findWriteProblem(directory),
                         DiskStallDetector::runOnPlatformThread);
         var problem =
                 check.completeOnTimeout(

@@ -47,7 +47,7 @@ final class FormerVmDisks {
         boolean inherits =
                 !history.inheritedEpochs().isEmpty() || history.inheritance().isPresent();
         if (Files.exists(paths.directory(vm))
-                && (!belongsToVm(vm, history) || (inherits && isEmptyLeftover(vm)))) {
+                && (!ownsDirectory(vm, history) || (inherits && isEmptyLeftover(vm)))) {
             setAside(vm, paths.setAsideDirectory(vm, epoch));
         }
         if (!Files.exists(paths.directory(vm)) && !history.inheritedEpochs().isEmpty()) {
@@ -66,7 +66,7 @@ final class FormerVmDisks {
             throws IOException {
         var staging = paths.findStagingDirectory(vm, predecessorEpoch, inheritance.vm());
         if (staging.isEmpty()) {
-            var source = findDirectory(inheritance);
+            var source = findInheritedDirectory(inheritance);
             if (source.isEmpty()) {
                 return;
             }
@@ -79,8 +79,8 @@ final class FormerVmDisks {
         log.info("{} is reusing the disks of former VM '{}'", vm, inheritance.vm());
     }
 
-    private Optional<Path> findDirectory(Inheritance inheritance) throws IOException {
-        var directories = new ArrayList<>(paths.setAsideDirectories(inheritance.vm()));
+    private Optional<Path> findInheritedDirectory(Inheritance inheritance) throws IOException {
+        var directories = new ArrayList<>(paths.movedAsideDirectories(inheritance.vm()));
         directories.add(paths.directory(inheritance.vm()));
         for (var directory : directories) {
             if (DiskCopyMarkers.firstEpoch(directory).filter(inheritance::includes).isPresent()) {
@@ -90,8 +90,8 @@ final class FormerVmDisks {
         return Optional.empty();
     }
 
-    boolean belongsToVm(VmName vm, DiskHistory history) throws IOException {
-        return markers.firstEpoch(vm).map(history::owns).orElse(history.hasRun());
+    boolean ownsDirectory(VmName vm, DiskHistory history) throws IOException {
+        return markers.firstEpoch(vm).map(history::ownsDisksOfEpoch).orElse(history.hasRun());
     }
 
     /**
@@ -113,7 +113,7 @@ final class FormerVmDisks {
                 || (DiskCopyMarkers.isUnused(marker)
                         && unusedCopies.containsAll(paths.diskNames(vm)))) {
             // No guest has written to these copies, so they can be deleted.
-            remove(vm, unusedCopies);
+            removeCopies(vm, unusedCopies);
             if (!Files.exists(paths.directory(vm))) {
                 return;
             }
@@ -172,8 +172,8 @@ final class FormerVmDisks {
     }
 
     private void restoreSetAsideDirectory(VmName vm, DiskHistory history) throws IOException {
-        for (var setAsideDirectory : paths.setAsideDirectories(vm)) {
-            if (DiskCopyMarkers.firstEpoch(setAsideDirectory).filter(history::owns).isPresent()) {
+        for (var setAsideDirectory : paths.movedAsideDirectories(vm)) {
+            if (DiskCopyMarkers.firstEpoch(setAsideDirectory).filter(history::ownsDisksOfEpoch).isPresent()) {
                 Files.move(setAsideDirectory, paths.directory(vm), StandardCopyOption.ATOMIC_MOVE);
                 DurableFile.force(paths.root());
                 log.info("{} is reusing the disks from {}", vm, setAsideDirectory);
@@ -210,9 +210,9 @@ final class FormerVmDisks {
     /**
      * Deletes the copies and their metadata. The directory is kept only if it holds unknown files.
      */
-    private void remove(VmName vm, List<String> diskNames) throws IOException {
+    private void removeCopies(VmName vm, List<String> diskNames) throws IOException {
         for (var disk : diskNames) {
-            Files.deleteIfExists(paths.copyFile(vm, disk));
+            Files.deleteIfExists(paths.diskFile(vm, disk));
         }
         paths.removeOverlays(vm);
         DiskCopyPaths.removePartialFiles(paths.directory(vm));

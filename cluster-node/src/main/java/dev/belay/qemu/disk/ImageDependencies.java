@@ -20,10 +20,10 @@ import java.util.regex.Pattern;
  *
  * @param readableFiles the image, its backing files and their external data files
  * @param writableFiles the external data file of a writable image
- * @param servers the NBD servers that provide backing images
+ * @param nbdServers the NBD servers that provide backing images
  */
 public record ImageDependencies(
-        List<String> readableFiles, List<String> writableFiles, List<URI> servers) {
+        List<String> readableFiles, List<String> writableFiles, List<URI> nbdServers) {
     private static final Pattern NBD_URI = Pattern.compile("nbd://[\\d.]+:\\d+");
     private static final String DATA_FILE_POINTER = "/format-specific/data/data-file";
 
@@ -40,9 +40,9 @@ public record ImageDependencies(
             return new ImageDependencies(List.of(path), List.of(), List.of());
         }
         var chain = new QemuImg(settings).backingChain(disk, path);
-        var names = new LinkedHashSet<>(chain.findValuesAsText("filename"));
-        chain.forEach(image -> names.add(image.at(DATA_FILE_POINTER).asText()));
-        var files = names.stream().filter(name -> name.startsWith("/")).toList();
+        var locations = new LinkedHashSet<>(chain.findValuesAsText("filename"));
+        chain.forEach(image -> locations.add(image.at(DATA_FILE_POINTER).asText()));
+        var files = locations.stream().filter(location -> location.startsWith("/")).toList();
         boolean isWritable = disk.kind() != DiskKind.EPHEMERAL && !disk.readOnly();
         for (var file : files) {
             if (isWritable && !file.equals(path)) {
@@ -60,7 +60,7 @@ public record ImageDependencies(
         return new ImageDependencies(
                 files,
                 writesDataFile ? List.of(dataFile) : List.of(),
-                names.stream()
+                locations.stream()
                         .map(NBD_URI::matcher)
                         .filter(Matcher::lookingAt)
                         .map(matcher -> URI.create(matcher.group()))

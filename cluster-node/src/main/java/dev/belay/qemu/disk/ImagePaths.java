@@ -37,21 +37,21 @@ public record ImagePaths(Path root, UefiFiles uefi) {
     }
 
     private DiskSpec resolve(DiskSpec disk) {
-        return disk.isFlash() && disk.path().isEmpty()
-                ? disk.withPath(uefi.initialVariables().toString())
-                : disk.path().map(path -> disk.withPath(file(path))).orElse(disk);
+        return disk.isUefiVariableStore() && disk.path().isEmpty()
+                ? disk.withPath(uefi.secureBootVariablesTemplate().toString())
+                : disk.path().map(path -> disk.withPath(toLocalPath(path))).orElse(disk);
     }
 
     public List<CdromSpec> resolve(List<CdromSpec> drives) {
         return drives.stream()
-                .map(drive -> new CdromSpec(drive.name(), drive.image().map(this::file)))
+                .map(drive -> new CdromSpec(drive.name(), drive.image().map(this::toLocalPath)))
                 .toList();
     }
 
-    private String file(String path) {
-        return ClusterImage.isClusterImage(path) && !path.contains("/")
-                ? root.resolve(path).toString()
-                : path;
+    private String toLocalPath(String pathOrImageName) {
+        return ClusterImage.isClusterImage(pathOrImageName) && !pathOrImageName.contains("/")
+                ? root.resolve(pathOrImageName).toString()
+                : pathOrImageName;
     }
 
     /**

@@ -94,7 +94,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     private static IOException closeAndWrap(
             Closeable socket, String description, IOException cause) {
         closeQuietly(socket);
-        return cause instanceof UnknownExport
+        return cause instanceof UnknownExportException
                 ? cause
                 : new IOException("cannot open the " + description, cause);
     }
@@ -108,19 +108,19 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     }
 
     /** Thrown when the server reports an error for a request. The connection remains usable. */
-    public static final class DiskError extends IOException {
+    public static final class DiskErrorException extends IOException {
         private static final long serialVersionUID = 1;
 
-        private DiskError(String message) {
+        private DiskErrorException(String message) {
             super(message);
         }
     }
 
     /** Thrown when the server does not have the requested export. */
-    public static final class UnknownExport extends IOException {
+    public static final class UnknownExportException extends IOException {
         private static final long serialVersionUID = 1;
 
-        private UnknownExport(String description) {
+        private UnknownExportException(String description) {
             super("there is no " + description);
         }
     }
@@ -143,7 +143,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
             // Abort explicitly, or the server would log an error.
             writeOptionHeader(OPT_ABORT, 0);
             int _ = readOptionReply();
-            throw new UnknownExport(description);
+            throw new UnknownExportException(description);
         }
         if (replyType != REP_ACK) {
             throw new IOException("the server refused with code %x".formatted(replyType));
@@ -168,13 +168,13 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
 
     @Override
     public byte[] read(long offset, int length) throws IOException {
-        writeRequest(CMD_READ, offset, length);
+        writeRequestHeader(CMD_READ, offset, length);
         return readReply(length);
     }
 
     @Override
     public void write(long offset, byte[] data) throws IOException {
-        writeRequest(CMD_WRITE, offset, data.length);
+        writeRequestHeader(CMD_WRITE, offset, data.length);
         out.write(data);
         readReply(0);
     }
@@ -182,11 +182,11 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     /** Flushes the whole disk. QEMU also flushes the data written through other connections. */
     @Override
     public void flush() throws IOException {
-        writeRequest(CMD_FLUSH, 0, 0);
+        writeRequestHeader(CMD_FLUSH, 0, 0);
         readReply(0);
     }
 
-    private void writeRequest(int command, long offset, int length) throws IOException {
+    private void writeRequestHeader(int command, long offset, int length) throws IOException {
         out.writeInt(REQUEST_MAGIC);
         out.writeInt(command);
         out.writeLong(0); // the request ID (NBD's "cookie")
@@ -203,7 +203,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
                 throw new IOException("the %s sent an invalid reply".formatted(description));
             }
             if (error != 0) {
-                throw new DiskError("the %s failed with error %d".formatted(description, error));
+                throw new DiskErrorException("the %s failed with error %d".formatted(description, error));
             }
             var data = new byte[length];
             in.readFully(data);
@@ -216,7 +216,7 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     @Override
     public void close() throws IOException {
         try (socket) {
-            writeRequest(CMD_DISCONNECT, 0, 0);
+            writeRequestHeader(CMD_DISCONNECT, 0, 0);
             out.flush();
         }
     }

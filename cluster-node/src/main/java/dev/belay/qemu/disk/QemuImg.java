@@ -2,7 +2,7 @@ package dev.belay.qemu.disk;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.ByteCount;
+import dev.belay.model.ByteProgress;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.os.Tool;
@@ -29,7 +29,7 @@ public final class QemuImg {
     private static final long MIN_HOLE_BYTES = MIB;
 
     /** The unit in which {@link #dataBytes} counts. */
-    private static final long CLUSTER_BYTES = 64 * 1024;
+    private static final long QCOW2_CLUSTER_BYTES = 64 * 1024;
 
     private final QemuSettings settings;
     private final ImageTruncationCheck truncationCheck;
@@ -49,7 +49,7 @@ public final class QemuImg {
      * Returns the disk's size in bytes, which is the larger of its image's size and its specified
      * size.
      */
-    public long size(DiskSpec disk) {
+    public long sizeBytes(DiskSpec disk) {
         long imageBytes =
                 disk.path()
                         .map(path -> query(disk, path, "info").path("virtual-size").asLong())
@@ -58,8 +58,8 @@ public final class QemuImg {
     }
 
     /** Returns the space that a raw file occupies on this server. */
-    long allocatedBytes(String disk, Path file) {
-        var rawDisk = new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
+    long allocatedBytes(String diskName, Path file) {
+        var rawDisk = new DiskSpec(diskName, DiskKind.MIRRORED, Optional.empty(), "raw", 0);
         return query(rawDisk, file.toString(), "info").path("actual-size").asLong();
     }
 
@@ -79,7 +79,7 @@ public final class QemuImg {
     }
 
     /** Throws if the disk's image is truncated. */
-    void requireComplete(DiskSpec disk) {
+    void requireNotTruncated(DiskSpec disk) {
         truncationCheck.requireComplete(disk);
     }
 
@@ -95,7 +95,7 @@ public final class QemuImg {
     private JsonNode query(Duration stallTimeout, DiskSpec disk, String image, String... command) {
         var tool =
                 QemuImgCommand.of(settings, command)
-                        .with("-U", "--output=json", "-f", disk.format(), image)
+                        .withArgs("-U", "--output=json", "-f", disk.format(), image)
                         .toTool();
         var output =
                 run("be read from " + image, disk.name(), tool.withStallTimeout(stallTimeout), 0);
@@ -129,13 +129,13 @@ public final class QemuImg {
         try {
             var convert =
                     QemuImgCommand.convert(settings)
-                            .with(
+                            .withArgs(
                                     "-W",
                                     "-S",
-                                    Long.toString(minHoleBytes(neededBytes, size(disk), freeBytes)))
-                            .with("-f", disk.format(), "-O", "raw")
+                                    Long.toString(minHoleBytes(neededBytes, sizeBytes(disk), freeBytes)))
+                            .withArgs("-f", disk.format(), "-O", "raw")
                             .withDirectWrites(DiskFiles.supportsDirectIo(Files.createFile(target)))
-                            .with(image, target.toString());
+                            .withArgs(image, target.toString());
             run("be copied from " + image, disk.name(), convert.toTool(), neededBytes);
         } catch (HypervisorException e) {
             Files.deleteIfExists(target);
@@ -148,8 +148,8 @@ public final class QemuImg {
      * are filled only if there is enough free space for the worst case.
      */
     static long minHoleBytes(long dataBytes, long diskBytes, long freeBytes) {
-        long worstCaseBytes = Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / CLUSTER_BYTES));
-        return worstCaseBytes <= freeBytes ? MIN_HOLE_BYTES : CLUSTER_BYTES;
+        long worstCaseBytes = Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / QCOW2_CLUSTER_BYTES));
+        return worstCaseBytes <= freeBytes ? MIN_HOLE_BYTES : QCOW2_CLUSTER_BYTES;
     }
 
     /**
@@ -158,11 +158,11 @@ public final class QemuImg {
      *
      * @param backingFile a file in the same directory
      */
-    void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String format) {
+    void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String backingFormat) {
         var create =
                 QemuImgCommand.of(settings, "create", "-q", "-f", "qcow2")
-                        .with("-b", backingFile.getFileName().toString(), "-F", format)
-                        .with(overlay.toString());
+                        .withArgs("-b", backingFile.getFileName().toString(), "-F", backingFormat)
+                        .withArgs(overlay.toString());
         run("be set up with overlay " + overlay, disk.name(), create.toTool(), 0);
     }
 
@@ -171,34 +171,34 @@ public final class QemuImg {
      * could point the overlay at any other file, which {@link #commit} would then overwrite as
      * root.
      */
-    void requireOverlayOf(String disk, Path overlay, Path backingFile, String format) {
-        var header =
+    void requireOverlayOf(String diskName, Path overlay, Path backingFile, String backingFormat) {
+        var info =
                 query(
-                        new DiskSpec(disk, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
+                        new DiskSpec(diskName, DiskKind.MIRRORED, Optional.empty(), "qcow2", 0),
                         overlay.toString(),
                         "info");
-        var backing = header.path("backing-filename").asText();
-        if (!(backing.equals(backingFile.getFileName().toString())
-                        || backing.equals(backingFile.toString()))
-                || !header.path("backing-filename-format").asText().equals(format)
-                || header.at("/format-specific/data").has("data-file")) {
+        var recordedBackingFile = info.path("backing-filename").asText();
+        if (!(recordedBackingFile.equals(backingFile.getFileName().toString())
+                        || recordedBackingFile.equals(backingFile.toString()))
+                || !info.path("backing-filename-format").asText().equals(backingFormat)
+                || info.at("/format-specific/data").has("data-file")) {
             throw new HypervisorException(
                     "Overlay %s of disk '%s' was altered: it must depend only on %s. It was not merged. Inspect it with qemu-img info."
-                            .formatted(overlay, disk, backingFile),
+                            .formatted(overlay, diskName, backingFile),
                     false);
         }
     }
 
     /** Merges an overlay into its backing file. */
-    void commit(String disk, Path overlay) {
+    void commit(String diskName, Path overlay) {
         var commit =
                 QemuImgCommand.of(
                         settings, "commit", "-p", "-d", "-f", "qcow2", overlay.toString());
-        run("be merged with overlay " + overlay, disk, commit.toTool(), overlay.toFile().length());
+        run("be merged with overlay " + overlay, diskName, commit.toTool(), overlay.toFile().length());
     }
 
     /** Runs the command and returns its output. Reports progress unless {@code totalBytes} is 0. */
-    private String run(String action, String disk, Tool tool, long totalBytes) {
+    private String run(String action, String diskName, Tool tool, long totalBytes) {
         Tool.Result result;
         try {
             result =
@@ -206,7 +206,7 @@ public final class QemuImg {
                         monitor.checkCanceled();
                         if (totalBytes > 0) {
                             monitor.onProgress(
-                                    new ByteCount(status.processedBytes(totalBytes), totalBytes));
+                                    new ByteProgress(status.processedBytes(totalBytes), totalBytes));
                         }
                     });
         } catch (IOException e) {
@@ -214,7 +214,7 @@ public final class QemuImg {
         }
         if (!result.isSuccess()) {
             throw new HypervisorException(
-                    "Disk '" + disk + "' could not " + action + ": " + result.errorMessage(), true);
+                    "Disk '" + diskName + "' could not " + action + ": " + result.errorMessage(), true);
         }
         return result.output();
     }

@@ -40,8 +40,8 @@ public final class TpmSlots {
         var record = encodeSlot(state);
         // If only one slot is intact, overwrite that slot last.
         boolean onlyFirstIsIntact =
-                parse(disk.read(SLOT_BYTES, SLOT_BYTES)).isEmpty()
-                        && parse(disk.read(0, SLOT_BYTES)).isPresent();
+                decodeSlot(disk.read(SLOT_BYTES, SLOT_BYTES)).isEmpty()
+                        && decodeSlot(disk.read(0, SLOT_BYTES)).isPresent();
         for (int offset :
                 onlyFirstIsIntact ? new int[] {SLOT_BYTES, 0} : new int[] {0, SLOT_BYTES}) {
             disk.write(offset, record);
@@ -58,7 +58,7 @@ public final class TpmSlots {
     public static Optional<byte[]> load(byte[] content) throws IOException {
         var padded = Arrays.copyOf(content, 2 * SLOT_BYTES);
         var secondSlot = Arrays.copyOfRange(padded, SLOT_BYTES, 2 * SLOT_BYTES);
-        var state = parse(padded).or(() -> parse(secondSlot));
+        var state = decodeSlot(padded).or(() -> decodeSlot(secondSlot));
         if (state.isEmpty() && !Arrays.equals(secondSlot, new byte[SLOT_BYTES])) {
             throw new IOException("both copies of the state fail their checksum");
         }
@@ -82,7 +82,7 @@ public final class TpmSlots {
                 .array();
     }
 
-    private static Optional<byte[]> parse(byte[] slot) {
+    private static Optional<byte[]> decodeSlot(byte[] slot) {
         var header = ByteBuffer.wrap(slot);
         int length = header.getInt(Long.BYTES);
         if (header.getLong(0) != MAGIC || length <= 0 || length > MAX_STATE_BYTES) {

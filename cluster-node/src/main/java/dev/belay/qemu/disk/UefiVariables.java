@@ -28,7 +28,7 @@ final class UefiVariables {
     private static final byte[] STORE_GUID = guid("aaf32c78-947b-439a-a180-2e144ec37792");
     private static final byte[] X509_GUID = guid("a5c059a1-94e4-4aa7-87b5-ab155c2bf072");
     private static final byte[] MICROSOFT_GUID = guid("77fa9abd-0359-4d32-bd60-28f4e78f784b");
-    private static final Map<String, byte[]> VENDOR_GUIDS =
+    private static final Map<String, byte[]> VENDOR_GUID_BY_VARIABLE =
             Map.of(
                     "db",
                     guid("d719b2cb-3d3a-4596-a3bc-dad00e67656f"),
@@ -39,7 +39,7 @@ final class UefiVariables {
     private static final int GUID_BYTES = 16;
     private static final int VOLUME_HEADER_LENGTH_OFFSET = 48;
     private static final int STORE_HEADER_BYTES = 28;
-    private static final int LIST_HEADER_BYTES = 28;
+    private static final int SIGNATURE_LIST_HEADER_BYTES = 28;
 
     // The header of a variable.
     private static final int VARIABLE_HEADER_BYTES = 60;
@@ -95,7 +95,7 @@ final class UefiVariables {
         Arrays.fill(out, start, (int) end, ERASED_FLASH_BYTE);
         int offset = start;
         boolean changed = false;
-        for (var variable : variables(flashImage, start, end)) {
+        for (var variable : liveVariables(flashImage, start, end)) {
             var extended = withCertificates(variable);
             changed |= extended.length > variable.length;
             require(offset + extended.length <= end, "the variable store is full");
@@ -105,7 +105,7 @@ final class UefiVariables {
         return changed ? out : flashImage;
     }
 
-    private static List<byte[]> variables(byte[] flashImage, int start, long end) {
+    private static List<byte[]> liveVariables(byte[] flashImage, int start, long end) {
         var in = littleEndian(flashImage);
         var variables = new ArrayList<byte[]>();
         int offset = start;
@@ -130,13 +130,13 @@ final class UefiVariables {
     private static byte[] withCertificates(byte[] variable) throws IOException {
         var out = new ByteArrayOutputStream();
         out.write(variable);
-        for (var vendor : VENDOR_GUIDS.entrySet()) {
-            if (matchesAt(variable, VENDOR_OFFSET, vendor.getValue())
+        for (var entry : VENDOR_GUID_BY_VARIABLE.entrySet()) {
+            if (matchesAt(variable, VENDOR_OFFSET, entry.getValue())
                     && matchesAt(
                             variable,
                             VARIABLE_HEADER_BYTES,
-                            (vendor.getKey() + "\0").getBytes(UTF_16LE))) {
-                for (var certificate : certificates(vendor.getKey())) {
+                            (entry.getKey() + "\0").getBytes(UTF_16LE))) {
+                for (var certificate : certificates(entry.getKey())) {
                     if (IntStream.range(0, variable.length)
                             .noneMatch(offset -> matchesAt(variable, offset, certificate))) {
                         out.write(signatureList(certificate));
@@ -156,9 +156,9 @@ final class UefiVariables {
 
     private static byte[] signatureList(byte[] certificate) {
         int entrySize = GUID_BYTES + certificate.length;
-        return littleEndian(new byte[LIST_HEADER_BYTES + entrySize])
+        return littleEndian(new byte[SIGNATURE_LIST_HEADER_BYTES + entrySize])
                 .put(X509_GUID)
-                .putInt(LIST_HEADER_BYTES + entrySize)
+                .putInt(SIGNATURE_LIST_HEADER_BYTES + entrySize)
                 .putInt(0)
                 .putInt(entrySize)
                 .put(MICROSOFT_GUID)

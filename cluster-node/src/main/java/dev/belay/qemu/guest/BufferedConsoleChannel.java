@@ -1,6 +1,6 @@
 package dev.belay.qemu.guest;
 
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.Arrays;
@@ -9,17 +9,17 @@ import java.util.Arrays;
  * Continuously reads a guest's serial console into a buffer, so that the guest never blocks on
  * output. If the client reads too slowly, the oldest bytes are dropped.
  */
-public final class BufferedConsoleChannel implements GuestChannel {
+public final class BufferedConsoleChannel implements DataChannel {
     private static final int MAX_BUFFERED_BYTES = 256 * 1024;
 
     /** The result of a read must fit in one message to another node. */
     private static final int MAX_READ_BYTES = 32 * 1024;
 
-    private final GuestChannel delegate;
+    private final DataChannel delegate;
     private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
     private boolean endOfStream;
 
-    public BufferedConsoleChannel(GuestChannel delegate) {
+    public BufferedConsoleChannel(DataChannel delegate) {
         this.delegate = delegate;
         Thread.ofVirtual().name("console").start(this::readLoop);
     }

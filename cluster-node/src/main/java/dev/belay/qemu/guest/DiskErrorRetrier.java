@@ -55,11 +55,11 @@ public final class DiskErrorRetrier {
         if (!decisionPending) {
             decisionPending = true;
             CompletableFuture.delayedExecutor(DECISION_DELAY.toMillis(), TimeUnit.MILLISECONDS)
-                    .execute(() -> (shouldRetry() ? resumeGuest : reportFailure).run());
+                    .execute(() -> (tryConsumeRetry() ? resumeGuest : reportFailure).run());
         }
     }
 
-    private synchronized boolean shouldRetry() {
+    private synchronized boolean tryConsumeRetry() {
         decisionPending = false;
         var now = System.nanoTime();
         if (now - periodStartNanos >= RETRY_PERIOD.toNanos()) {

@@ -29,9 +29,9 @@ public final class DiskFullHandler {
      */
     private static final int POLLS_PER_FORCED_RETRY = 15;
 
-    private final IntFunction<Optional<Path>> diskFile;
-    private final BooleanSupplier isRunning;
-    private final BooleanSupplier isPaused;
+    private final IntFunction<Optional<Path>> diskFileByIndex;
+    private final BooleanSupplier isReplicaAlive;
+    private final BooleanSupplier isPausedOnDiskError;
     private final Runnable resumeGuest;
     private final Consumer<String> waitListener;
 
@@ -41,22 +41,22 @@ public final class DiskFullHandler {
     /**
      * Creates the handler.
      *
-     * @param diskFile returns a disk's file by index, or empty if the file is on another server
-     * @param isRunning whether the VM is still running on this server; the wait ends when this is
+     * @param diskFileByIndex returns a disk's file by index, or empty if the file is on another server
+     * @param isReplicaAlive whether the VM is still running on this server; the wait ends when this is
      *     false
-     * @param isPaused whether the guest is still paused on a disk error; checked after each retry
+     * @param isPausedOnDiskError whether the guest is still paused on a disk error; checked after each retry
      * @param resumeGuest resumes the guest, if that is currently allowed
      * @param waitListener receives the reason repeatedly while the guest waits
      */
     public DiskFullHandler(
-            IntFunction<Optional<Path>> diskFile,
-            BooleanSupplier isRunning,
-            BooleanSupplier isPaused,
+            IntFunction<Optional<Path>> diskFileByIndex,
+            BooleanSupplier isReplicaAlive,
+            BooleanSupplier isPausedOnDiskError,
             Runnable resumeGuest,
             Consumer<String> waitListener) {
-        this.diskFile = diskFile;
-        this.isRunning = isRunning;
-        this.isPaused = isPaused;
+        this.diskFileByIndex = diskFileByIndex;
+        this.isReplicaAlive = isReplicaAlive;
+        this.isPausedOnDiskError = isPausedOnDiskError;
         this.resumeGuest = resumeGuest;
         this.waitListener = waitListener;
     }
@@ -76,7 +76,7 @@ public final class DiskFullHandler {
     }
 
     private void awaitFreeSpace(int diskIndex, String diskName) {
-        var directory = diskFile.apply(diskIndex).map(Path::getParent);
+        var directory = diskFileByIndex.apply(diskIndex).map(Path::getParent);
         var reason =
                 "its disk '%s' is out of space: %s is full"
                         .formatted(
@@ -87,7 +87,7 @@ public final class DiskFullHandler {
         waitReason = Optional.of(reason);
         log.warn("Guest is paused: {}", reason);
         for (var poll = 1;
-                isRunning.getAsBoolean() && Await.sleepMillis(POLL_INTERVAL.toMillis());
+                isReplicaAlive.getAsBoolean() && Await.sleepMillis(POLL_INTERVAL.toMillis());
                 poll++) {
             if ((poll % POLLS_PER_FORCED_RETRY == 0
                             || directory.filter(DiskFullHandler::hasFreeSpace).isPresent())
@@ -104,7 +104,7 @@ public final class DiskFullHandler {
 
     private boolean tryResume() {
         resumeGuest.run();
-        return Await.sleepMillis(POLL_INTERVAL.toMillis()) && !isPaused.getAsBoolean();
+        return Await.sleepMillis(POLL_INTERVAL.toMillis()) && !isPausedOnDiskError.getAsBoolean();
     }
 
     private static boolean hasFreeSpace(Path directory) {

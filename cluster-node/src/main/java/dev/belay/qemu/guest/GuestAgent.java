@@ -36,7 +36,7 @@ public final class GuestAgent implements AutoCloseable {
     private static final int MAX_LINE_BYTES = 64 * 1024;
 
     private final SocketChannel channel;
-    private final QmpLineReader lines;
+    private final QmpLineReader lineReader;
     private final Duration handshakeTimeout;
     private final Duration sessionTimeout;
     private volatile boolean handshakeDone;
@@ -45,7 +45,7 @@ public final class GuestAgent implements AutoCloseable {
         this.handshakeTimeout = handshakeTimeout;
         this.sessionTimeout = sessionTimeout;
         this.channel = channel;
-        this.lines = new QmpLineReader(channel, MAX_LINE_BYTES);
+        this.lineReader = new QmpLineReader(channel, MAX_LINE_BYTES);
     }
 
     /** Opens a session, or throws if no agent responds. */
@@ -97,12 +97,12 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /** Returns the time on the guest's clock. */
-    public Instant time() throws IOException {
+    public Instant guestTime() throws IOException {
         send("guest-get-time", JSON.createObjectNode());
         return Instant.EPOCH.plusNanos(readReply().path("return").asLong());
     }
 
-    public void setTime(Instant now) throws IOException {
+    public void setGuestTime(Instant now) throws IOException {
         long nanos = Math.addExact(now.getEpochSecond() * 1_000_000_000L, now.getNano());
         send("guest-set-time", JSON.createObjectNode().put("time", nanos));
         var reply = readReply();
@@ -127,7 +127,7 @@ public final class GuestAgent implements AutoCloseable {
      */
     public void thaw() throws IOException {
         var reply = execute("guest-fsfreeze-thaw");
-        if (!reply.has("return") && isFrozen()) {
+        if (!reply.has("return") && areFileSystemsFrozen()) {
             throw refusalException(reply);
         }
     }
@@ -136,13 +136,13 @@ public final class GuestAgent implements AutoCloseable {
      * Returns true if the agent has frozen the file systems. An agent that does not support
      * freezing counts as not frozen.
      */
-    public boolean isFrozen() throws IOException {
+    public boolean areFileSystemsFrozen() throws IOException {
         send("guest-fsfreeze-status", JSON.createObjectNode());
         return readReply().path("return").asText().equals("frozen");
     }
 
     /** Asks the guest to power off. The agent sends no reply on success. */
-    public void shutDown() throws IOException {
+    public void shutDownGuest() throws IOException {
         send("guest-shutdown", JSON.createObjectNode());
         // QEMU drops undelivered data when the socket closes, so wait for the reply to another
         // command.
@@ -176,7 +176,7 @@ public final class GuestAgent implements AutoCloseable {
 
     private JsonNode readReply() throws IOException {
         try {
-            var line = lines.readLine();
+            var line = lineReader.readLine();
             if (line != null) {
                 return JSON.readTree(line);
             }

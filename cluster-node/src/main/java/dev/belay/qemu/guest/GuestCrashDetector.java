@@ -31,7 +31,7 @@ public final class GuestCrashDetector {
     private static final int TAIL_BYTES = 8 * 1024;
     private static final int MAX_LINE_LENGTH = 200;
     private static final Pattern KERNEL_TIMESTAMP = Pattern.compile("^\\[ *\\d+\\.\\d+]\\s*");
-    private static final Pattern END_MARKER = Pattern.compile("^---\\[ end |\\s*]---$");
+    private static final Pattern PANIC_END_MARKER = Pattern.compile("^---\\[ end |\\s*]---$");
     private static final Pattern ESCAPES =
             Pattern.compile(
                     "(?:\\x1b\\[|\\x9b)[0-9;?]*[ -/]*[@-~]|[\\p{Cc}\\x{202a}-\\x{202e}\\x{2066}-\\x{2069}&&[^\\n]]");
@@ -57,7 +57,7 @@ public final class GuestCrashDetector {
 
     /** Records a reset that the guest initiated. */
     public void onReset() {
-        var lastLine = lastRelevantLine();
+        var lastLine = lastPanicOrLastLine();
         synchronized (this) {
             lastLineBeforeReset = lastLine;
             resetTimes.addLast(nanoClock.getAsLong());
@@ -118,7 +118,7 @@ public final class GuestCrashDetector {
     }
 
     /** Returns the last line that contains a panic message, or else the last line of the log. */
-    private String lastRelevantLine() {
+    private String lastPanicOrLastLine() {
         var lines = readLastLines();
         return lines.reversed().stream()
                 .filter(line -> line.contains(PANIC_MESSAGE))
@@ -149,7 +149,7 @@ public final class GuestCrashDetector {
 
     private static String cleanLine(String line) {
         var text = KERNEL_TIMESTAMP.matcher(line.strip()).replaceFirst("");
-        text = END_MARKER.matcher(text).replaceAll("");
+        text = PANIC_END_MARKER.matcher(text).replaceAll("");
         return text.length() > MAX_LINE_LENGTH ? text.substring(0, MAX_LINE_LENGTH) + "…" : text;
     }
 }

@@ -13,10 +13,10 @@ public final class GuestPauseTracker {
 
     private boolean paused;
 
-    public synchronized void onEvent(String name) {
-        if (name.equals("STOP")) {
+    public synchronized void onQmpEvent(String eventName) {
+        if (eventName.equals("STOP")) {
             paused = true;
-        } else if (name.equals("RESUME")) {
+        } else if (eventName.equals("RESUME")) {
             paused = false;
             notifyAll();
         }

@@ -4,7 +4,7 @@ import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.runtime.AccessGrant;
 import dev.belay.qemu.runtime.AccessGrants;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -15,7 +15,7 @@ import java.time.Duration;
 import java.util.List;
 
 /** A read-only channel that returns a PNG screenshot of the guest's display. */
-public record GuestScreenshot(InputStream image) implements GuestChannel {
+public record GuestScreenshot(InputStream image) implements DataChannel {
     private static final int MAX_READ_BYTES = 32 * 1024;
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(5);
 
@@ -24,13 +24,13 @@ public record GuestScreenshot(InputStream image) implements GuestChannel {
      *
      * @param file a temporary file for QEMU's output, which is deleted before this method returns
      */
-    public static GuestScreenshot take(QmpClient qemu, AccessGrants grants, Path file)
+    public static GuestScreenshot take(QmpClient qmp, AccessGrants accessGrants, Path file)
             throws IOException {
         var grantGroup = file.getFileName().toString();
         try {
-            grants.set(grantGroup, List.of(AccessGrant.write(file)));
+            accessGrants.set(grantGroup, List.of(AccessGrant.write(file)));
             Await.result(
-                    qemu.execute(
+                    qmp.execute(
                             "screendump",
                             QmpClient.arguments()
                                     .put("filename", file.toString())
@@ -38,7 +38,7 @@ public record GuestScreenshot(InputStream image) implements GuestChannel {
                             COMMAND_TIMEOUT));
             return new GuestScreenshot(Files.newInputStream(file, StandardOpenOption.READ));
         } finally {
-            grants.revoke(grantGroup);
+            accessGrants.revoke(grantGroup);
             Files.deleteIfExists(file);
         }
     }

@@ -1,6 +1,6 @@
 package dev.belay.qemu.guest;
 
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
@@ -14,7 +14,7 @@ import java.util.Arrays;
 
 /** A channel to a guest's screen or console through one of QEMU's Unix sockets. */
 public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker)
-        implements GuestChannel {
+        implements DataChannel {
     private static final int MAX_READ_BYTES = 32 * 1024;
 
     public static GuestSocket connect(Path socket, GuestPauseTracker pauseTracker)
@@ -31,11 +31,11 @@ public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker)
 
     @Override
     public byte[] read() throws IOException {
-        var bytes = ByteBuffer.allocate(MAX_READ_BYTES);
+        var buffer = ByteBuffer.allocate(MAX_READ_BYTES);
         try {
-            return channel.read(bytes) < 0
+            return channel.read(buffer) < 0
                     ? new byte[0]
-                    : Arrays.copyOf(bytes.array(), bytes.position());
+                    : Arrays.copyOf(buffer.array(), buffer.position());
         } catch (AsynchronousCloseException e) {
             // Another thread closed the channel, which counts as the end of the stream.
             return new byte[0];
@@ -50,9 +50,9 @@ public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker)
             Thread.currentThread().interrupt();
             throw new InterruptedIOException();
         }
-        var bytes = ByteBuffer.wrap(input);
-        while (bytes.hasRemaining()) {
-            channel.write(bytes);
+        var buffer = ByteBuffer.wrap(input);
+        while (buffer.hasRemaining()) {
+            channel.write(buffer);
         }
     }
 

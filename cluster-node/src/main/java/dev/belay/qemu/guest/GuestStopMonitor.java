@@ -75,12 +75,12 @@ public final class GuestStopMonitor {
             return;
         }
         client.execute("query-status", COMMAND_TIMEOUT)
-                .whenComplete((status, _) -> {
-                    var state = status == null ? "" : status.path("status").asText();
-                    if (state.equals(STATUS_INTERNAL_ERROR)) {
+                .whenComplete((reply, _) -> {
+                    var status = reply == null ? "" : reply.path("status").asText();
+                    if (status.equals(STATUS_INTERNAL_ERROR)) {
                         onInternalError.run();
-                    } else if (status == null
-                            || (state.equals(STATUS_IO_ERROR) && !ioErrorHandler.getAsBoolean())) {
+                    } else if (reply == null
+                            || (status.equals(STATUS_IO_ERROR) && !ioErrorHandler.getAsBoolean())) {
                         scheduleStatusQuery(versionAtStop);
                     }
                 });

@@ -1,6 +1,6 @@
 package dev.belay.qemu.guest;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.qemu.qmp.QmpClient;
 import java.time.Duration;
 import java.util.Optional;
@@ -25,13 +25,13 @@ public final class GuestSuspendHandler {
     private static final Executor DELAYED_EXECUTOR =
             CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS);
 
-    private final RunRight runRight;
+    private final ReplicaId replicaId;
     private final Supplier<@Nullable QmpClient> qmp;
     private final AtomicLong suspendCount = new AtomicLong();
     private volatile boolean wakeFailed;
 
-    public GuestSuspendHandler(RunRight runRight, Supplier<@Nullable QmpClient> qmp) {
-        this.runRight = runRight;
+    public GuestSuspendHandler(ReplicaId replicaId, Supplier<@Nullable QmpClient> qmp) {
+        this.replicaId = replicaId;
         this.qmp = qmp;
     }
 
@@ -39,15 +39,15 @@ public final class GuestSuspendHandler {
     public void wake() {
         log.warn(
                 "{}: the guest went to sleep; waking it. Disable sleep in the guest's power settings",
-                runRight);
-        wake(suspendCount.incrementAndGet());
+                replicaId);
+        wakeWithRetries(suspendCount.incrementAndGet());
     }
 
     /**
      * Retries until the guest runs, because QEMU refuses a wakeup while the guest is paused. The
      * retries stop if the guest has suspended again, because that starts a new retry loop.
      */
-    private void wake(long suspendNumber) {
+    private void wakeWithRetries(long suspendNumber) {
         var client = qmp.get();
         if (client == null || !client.isOpen() || suspendCount.get() != suspendNumber) {
             return;
@@ -57,12 +57,12 @@ public final class GuestSuspendHandler {
                         .handleAsync(
                                 (_, _) -> client.execute("query-status", COMMAND_TIMEOUT),
                                 DELAYED_EXECUTOR)
-                        .thenCompose(status -> status)
-                        .whenComplete((status, _) -> {
-                            var state = status == null ? "" : status.path("status").asText();
-                            wakeFailed = state.equals(STATUS_SUSPENDED);
-                            if (!state.equals("running")) {
-                                wake(suspendNumber);
+                        .thenCompose(reply -> reply)
+                        .whenComplete((reply, _) -> {
+                            var status = reply == null ? "" : reply.path("status").asText();
+                            wakeFailed = status.equals(STATUS_SUSPENDED);
+                            if (!status.equals("running")) {
+                                wakeWithRetries(suspendNumber);
                             }
                         });
     }

@@ -63,7 +63,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
      * Boots the guest and returns an error message if the boot fails. This method blocks for
      * several seconds.
      */
-    public Optional<String> findFailure() {
+    public Optional<String> bootAndFindFailure() {
         // timeout(1) terminates a stuck guest even if this process is killed.
         var command =
                 new ArrayList<>(
@@ -98,10 +98,10 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
     }
 
     /**
-     * Returns true if a message from {@link #findFailure} shows that KVM is broken. Other failures
+     * Returns true if a message from {@link #bootAndFindFailure} shows that KVM is broken. Other failures
      * may be due to a lack of memory or CPU time.
      */
-    public static boolean isConclusive(String failure) {
+    public static boolean provesKvmIsBroken(String failure) {
         return failure.contains(NO_PROGRESS) || KVM_ERROR.matcher(failure).find();
     }
 
@@ -109,7 +109,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         var stream = process.getInputStream();
         var output = new StringBuilder();
         var cpuTimeAtLastOutput = Duration.ZERO;
-        var startNanos = TimeMark.now();
+        var startedAt = TimeMark.now();
         while (Await.sleepMillis(100)) {
             boolean hasExited = !process.isAlive();
             var cpuTime =
@@ -125,7 +125,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
                 return Optional.empty();
             } else if (kvmError.find()) {
                 return Optional.of(kvmError.group());
-            } else if (startNanos.isOlderThan(BOOT_TIMEOUT)) {
+            } else if (startedAt.isOlderThan(BOOT_TIMEOUT)) {
                 return Optional.of(
                         "it did not boot within %d s".formatted(BOOT_TIMEOUT.toSeconds()));
             } else if (hasExited) {

@@ -25,16 +25,16 @@ import java.util.Map;
 final class MissingFieldDefaults extends BeanDeserializerModifier {
     private static final long serialVersionUID = 1;
 
-    private final transient Map<Class<?>, ObjectNode> defaults;
+    private final transient Map<Class<?>, ObjectNode> defaultsByType;
 
     MissingFieldDefaults(ObjectMapper mapper, List<? extends Record> samples) {
-        this.defaults = samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
+        this.defaultsByType = samples.stream().collect(toMap(Object::getClass, mapper::valueToTree));
     }
 
     @Override
     public JsonDeserializer<?> modifyDeserializer(
             DeserializationConfig config, BeanDescription bean, JsonDeserializer<?> deserializer) {
-        var typeDefaults = defaults.get(bean.getBeanClass());
+        var typeDefaults = defaultsByType.get(bean.getBeanClass());
         return typeDefaults == null
                 ? deserializer
                 : new DefaultingDeserializer(deserializer, typeDefaults);

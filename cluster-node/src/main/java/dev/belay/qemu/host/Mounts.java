@@ -78,15 +78,15 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
         return expected.stream()
                 .filter(directory::startsWith)
                 .max(Comparator.comparingInt(Path::getNameCount))
-                .filter(mount -> !mounted.contains(mount) && !mounted.contains(realPath(mount)));
+                .filter(mountPoint -> !mounted.contains(mountPoint) && !mounted.contains(realPath(mountPoint)));
     }
 
     /** Resolves symbolic links, as the kernel does when it lists mount points. */
-    private static Path realPath(Path mount) {
+    private static Path realPath(Path mountPoint) {
         try {
-            return mount.toRealPath();
+            return mountPoint.toRealPath();
         } catch (IOException _) {
-            return mount;
+            return mountPoint;
         }
     }
 }

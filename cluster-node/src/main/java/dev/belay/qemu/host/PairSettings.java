@@ -16,13 +16,13 @@ import java.util.Optional;
  *     latency budget. Short intervals cost performance, because each checkpoint pauses the guest
  *     for tens of milliseconds. Long intervals prolong stalls, because an unresponsive peer can
  *     block the guest until the next checkpoint.
- * @param delayBounds the range within which the checkpoint interval is adjusted
+ * @param checkpointDelayBounds the range within which the checkpoint interval is adjusted
  * @param latencyBudget how long guest output may wait for the next checkpoint, unless the VM sets
  *     its own budget
  * @param pollInterval how often each pair member checks its connections to its peer
  * @param hangTimeout how long QEMU may take to reply to an out-of-band command. The value is
  *     generous so that a busy server is not mistaken for a failed server.
- * @param joinTimeout how long the guest may stay paused at the end of a sync before the sync is
+ * @param finalPauseTimeout how long the guest may stay paused at the end of a sync before the sync is
  *     aborted
  * @param stallTimeout how long a sync may make no progress before it is aborted
  * @param mirrorTimeout how long the peer's storage daemon may take to respond if only the disks are
@@ -34,11 +34,11 @@ import java.util.Optional;
 @RecordBuilder
 public record PairSettings(
         Duration checkpointDelay,
-        CheckpointDelayPolicy.Bounds delayBounds,
+        CheckpointDelayPolicy.Bounds checkpointDelayBounds,
         Duration latencyBudget,
         Duration pollInterval,
         Duration hangTimeout,
-        Duration joinTimeout,
+        Duration finalPauseTimeout,
         Duration stallTimeout,
         Duration mirrorTimeout,
         Duration peerFlushInterval,
@@ -60,7 +60,7 @@ public record PairSettings(
     public static final PairSettings SELF_TEST =
             of(
                     Duration.ofMillis(100),
-                    DEFAULT.delayBounds(),
+                    DEFAULT.checkpointDelayBounds(),
                     DEFAULT.latencyBudget(),
                     DEFAULT.mirrorTimeout(),
                     Optional.empty());
@@ -77,17 +77,17 @@ public record PairSettings(
     /** Creates settings with the given values and defaults for all others. */
     public static PairSettings of(
             Duration checkpointDelay,
-            CheckpointDelayPolicy.Bounds delayBounds,
+            CheckpointDelayPolicy.Bounds checkpointDelayBounds,
             Duration latencyBudget,
             Duration mirrorTimeout,
             Optional<Path> selfTestResultsDir) {
         return new PairSettings(
                 checkpointDelay,
-                delayBounds,
+                checkpointDelayBounds,
                 latencyBudget,
                 DEFAULT.pollInterval(),
                 DEFAULT.hangTimeout(),
-                DEFAULT.joinTimeout(),
+                DEFAULT.finalPauseTimeout(),
                 DEFAULT.stallTimeout(),
                 mirrorTimeout,
                 DEFAULT.peerFlushInterval(),

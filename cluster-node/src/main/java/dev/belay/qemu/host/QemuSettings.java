@@ -70,7 +70,7 @@ public record QemuSettings(
      * Returns the optional library that is preloaded into QEMU to speed up its search for holes in
      * sparse files.
      */
-    public Path seekLibrary() {
+    public Path lseekPreloadLibrary() {
         return watchdog.resolveSibling("belay-seek.so");
     }
 

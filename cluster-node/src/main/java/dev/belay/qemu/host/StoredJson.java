@@ -33,7 +33,7 @@ public final class StoredJson {
     }
 
     private static ObjectMapper createBaseMapper() {
-        return Mappers.componentsOnly()
+        return Mappers.fieldsOnlyBuilder()
                 .configure(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES, false)
                 .enable(SerializationFeature.INDENT_OUTPUT)
                 .build();

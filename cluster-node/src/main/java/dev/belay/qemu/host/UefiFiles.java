@@ -9,9 +9,9 @@ import java.util.Optional;
  * Locates the UEFI firmware files of Debian's {@code ovmf} package. Files bundled with QEMU take
  * precedence over those installed on this server.
  *
- * @param qemu {@code qemu-system-x86_64}
+ * @param qemuBinary {@code qemu-system-x86_64}
  */
-public record UefiFiles(Path qemu) {
+public record UefiFiles(Path qemuBinary) {
     private static final String OVMF_DIR = "usr/share/OVMF";
 
     /**
@@ -29,12 +29,12 @@ public record UefiFiles(Path qemu) {
      * Returns the UEFI variables with which a new Secure Boot VM starts. They enable Secure Boot
      * and include Microsoft's keys.
      */
-    public Path initialVariables() {
+    public Path secureBootVariablesTemplate() {
         return find("OVMF_VARS_4M.ms.fd");
     }
 
     private Path find(String name) {
-        var bundled = qemu.resolveSibling("..").resolve(OVMF_DIR).resolve(name).normalize();
+        var bundled = qemuBinary.resolveSibling("..").resolve(OVMF_DIR).resolve(name).normalize();
         return Files.exists(bundled) ? bundled : Path.of("/", OVMF_DIR, name);
     }
 }

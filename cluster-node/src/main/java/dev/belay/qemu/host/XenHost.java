@@ -37,7 +37,7 @@ public final class XenHost {
      * Returns the server's total memory, or empty outside dom0. Xen must be queried because dom0's
      * kernel reports only the memory assigned to dom0.
      */
-    public static Optional<Integer> memoryMiB() {
+    public static Optional<Integer> totalMemoryMiB() {
         return Optional.of(List.of("xl", "info", "total_memory"))
                 .filter(_ -> isDom0())
                 .map(command -> Tool.run(COMMAND_TIMEOUT, command).output().strip())
@@ -49,7 +49,7 @@ public final class XenHost {
      * Returns a guest's state. This method queries Xen directly, because libvirt reports a reboot
      * as a shutdown. If Xen does not respond, the guest counts as running.
      */
-    public static GuestState state(int domainId) {
+    public static GuestState guestState(int domainId) {
         var output =
                 Tool.run(COMMAND_TIMEOUT, List.of("xl", "list", "-v", Integer.toString(domainId)))
                         .output();

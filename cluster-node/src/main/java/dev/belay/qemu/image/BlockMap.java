@@ -38,23 +38,23 @@ public final class BlockMap {
      * Passes each range to the consumer, which runs on another thread. Blocks until all ranges have
      * been read, and rethrows any exception from the consumer.
      */
-    public static Tool.Result read(
+    public static Tool.Result forEachDataRange(
             QemuSettings settings,
             List<String> imageArgs,
             Consumer<Range> rangeConsumer,
             Tool.Listener listener)
             throws IOException {
         return QemuImgCommand.of(settings, "map", "--output=json")
-                .with(imageArgs.toArray(String[]::new))
+                .withArgs(imageArgs.toArray(String[]::new))
                 .toExtentReadingTool(extent -> {
                     if (extent.path("data").asBoolean()) {
-                        rangeConsumer.accept(parse(extent));
+                        rangeConsumer.accept(toRange(extent));
                     }
                 })
                 .run(listener);
     }
 
-    private static Range parse(JsonNode extent) {
+    private static Range toRange(JsonNode extent) {
         long length = extent.path("length").asLong();
         return new Range(
                 extent.path("start").asLong(),

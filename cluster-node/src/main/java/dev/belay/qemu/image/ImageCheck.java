@@ -45,7 +45,7 @@ public final class ImageCheck {
      * file, and then read that file.
      */
     public FormatResult detectFormat(DiskSpec disk, String path) {
-        var formatFromName = ImageNames.format(path);
+        var formatFromName = ImageNames.inferFormat(path);
         try {
             return switch (ImageContent.of(Path.of(path))) {
                 case ImageContent.Qcow2 _ when formatFromName.equals(Optional.of("qcow2")) ->
@@ -82,7 +82,7 @@ public final class ImageCheck {
     }
 
     private boolean mayDependOnOtherFiles(String path) {
-        var info = queryInfo(path, "qcow2");
+        var info = queryInfoIgnoringLock(path, "qcow2");
         return !info.result().isSuccess()
                 || info.json().has("backing-filename")
                 || info.json().at("/format-specific/data").has("data-file");
@@ -92,7 +92,7 @@ public final class ImageCheck {
     public List<String> problems(DiskSpec disk, String path) {
         var problems = new ArrayList<String>();
         var description = describe(disk, path);
-        var info = queryInfo(path, disk.format());
+        var info = queryInfoIgnoringLock(path, disk.format());
         if (!info.result().isSuccess()) {
             problems.add(
                     "%s is not a valid %s image: %s"
@@ -130,7 +130,7 @@ public final class ImageCheck {
             var info =
                     disk.kind().isCreatedByBelay()
                             ? queryInfo(file, format, false)
-                            : queryInfo(file, format);
+                            : queryInfoIgnoringLock(file, format);
             var reason =
                     QemuImgCommand.isLockFailure(info.result())
                             ? Optional.of(
@@ -201,7 +201,7 @@ public final class ImageCheck {
                 return Optional.of(file);
             }
             currentImage =
-                    queryInfo(file, currentImage.path("backing-filename-format").asText("")).json();
+                    queryInfoIgnoringLock(file, currentImage.path("backing-filename-format").asText("")).json();
         }
         return Optional.empty();
     }
@@ -217,7 +217,7 @@ public final class ImageCheck {
      * Runs {@code qemu-img info}. If the format is empty, QEMU probes it, as it would when opening
      * the image.
      */
-    private ImageInfo queryInfo(String path, String format) {
+    private ImageInfo queryInfoIgnoringLock(String path, String format) {
         return queryInfo(path, format, true);
     }
 
@@ -229,12 +229,12 @@ public final class ImageCheck {
     private ImageInfo queryInfo(String path, String format, boolean ignoreWriteLock) {
         var command = QemuImgCommand.of(settings, "info", "--output=json");
         if (ignoreWriteLock) {
-            command.with("-U");
+            command.withArgs("-U");
         }
         if (!format.isEmpty()) {
-            command.with("-f", format);
+            command.withArgs("-f", format);
         }
-        var result = command.with(path).run(settings.timeout());
+        var result = command.withArgs(path).run(settings.timeout());
         try {
             return new ImageInfo(
                     result,

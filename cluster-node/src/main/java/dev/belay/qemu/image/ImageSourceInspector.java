@@ -81,7 +81,7 @@ public final class ImageSourceInspector {
         }
         var fileLengths =
                 validateAndMeasureFiles(
-                        file, info, descriptor.flatMap(VmdkDescriptor::parent).isPresent());
+                        file, info, descriptor.flatMap(VmdkDescriptor::parentPath).isPresent());
         var problem = truncationCheck.findProblem(file, format);
         if (problem.isPresent()) {
             throw unusableFileError(file, "%s", problem.get());
@@ -110,7 +110,7 @@ public final class ImageSourceInspector {
 
     private static boolean isIso(Path file) throws IOException {
         try (var channel = FileChannel.open(file)) {
-            return RawContent.isIso(channel);
+            return RawImageInspector.isIso(channel);
         }
     }
 
@@ -141,7 +141,7 @@ public final class ImageSourceInspector {
         }
         var extents = info.at("/format-specific/data/extents");
         var fileLengths = new TreeMap<>(Map.of(0L, length(file)));
-        long start = 0;
+        long extentOffset = 0;
         for (var extent : extents) {
             var name = extent.path("filename").asText();
             var path = Path.of(name);
@@ -155,8 +155,8 @@ public final class ImageSourceInspector {
                         "depends on %s, which does not end in .vmdk and might be another VM's disk. Export the image again as a single file.",
                         name);
             }
-            fileLengths.put(start, length(path));
-            start += extent.path("virtual-size").asLong();
+            fileLengths.put(extentOffset, length(path));
+            extentOffset += extent.path("virtual-size").asLong();
         }
         return fileLengths;
     }
@@ -173,22 +173,22 @@ public final class ImageSourceInspector {
         if (source.iso()) {
             return source.virtualSize();
         }
-        var measure =
+        var measureCommand =
                 QemuImgCommand.of(settings, "measure", "--output=json", "-O", "qcow2")
-                        .with("-f", source.format());
-        return run(source.file(), measure, Tool.STALL_TIMEOUT, listener).path("required").asLong();
+                        .withArgs("-f", source.format());
+        return runQemuImg(source.file(), measureCommand, Tool.STALL_TIMEOUT, listener).path("required").asLong();
     }
 
     private JsonNode queryInfo(Path file, String... formatArgs) throws IOException {
-        var command = QemuImgCommand.of(settings, "info", "--output=json").with(formatArgs);
-        return run(file, command, settings.timeout(), _ -> {});
+        var command = QemuImgCommand.of(settings, "info", "--output=json").withArgs(formatArgs);
+        return runQemuImg(file, command, settings.timeout(), _ -> {});
     }
 
-    private JsonNode run(
+    private JsonNode runQemuImg(
             Path file, QemuImgCommand command, Duration stallTimeout, Tool.Listener listener)
             throws IOException {
         var json = new CompletableFuture<JsonNode>();
-        var tool = command.with(file.toString()).toJsonReadingTool(json::complete);
+        var tool = command.withArgs(file.toString()).toJsonReadingTool(json::complete);
         var result = tool.withStallTimeout(stallTimeout).run(listener);
         if (QemuImgCommand.isLockFailure(result)) {
             throw unusableFileError(
@@ -224,7 +224,7 @@ public final class ImageSourceInspector {
             return;
         }
         var result =
-                BlockMap.read(
+                BlockMap.forEachDataRange(
                         settings,
                         List.of("-f", source.format(), source.file().toString()),
                         range -> {
@@ -251,10 +251,10 @@ public final class ImageSourceInspector {
     }
 
     private static HypervisorException unusableFileError(
-            Path file, String reasonFormat, Object... args) {
+            Path file, String reasonFormat, Object... formatArgs) {
         return new HypervisorException(
                 "The file %s %s"
-                        .formatted(Tool.shellQuote(file.toString()), reasonFormat.formatted(args)),
+                        .formatted(Tool.shellQuote(file.toString()), reasonFormat.formatted(formatArgs)),
                 false);
     }
 }

@@ -78,7 +78,7 @@ public final class ImageTruncationCheck {
             long length = Files.size(image);
             long minLength = minLength(image, format);
             return minLength <= length
-                            || (format.equals("qcow2") && passesFullCheck.test(checkCommand(image)))
+                            || (format.equals("qcow2") && passesFullCheck.test(fullCheckCommand(image)))
                     ? Optional.empty()
                     : Optional.of(
                             "is truncated: its size is %s but should be at least %s. Download or copy it again, or wait if the transfer is still in progress."
@@ -118,7 +118,7 @@ public final class ImageTruncationCheck {
      * qcow2 refcounts alone can cause a false alarm: a crash may have leaked clusters, or the image
      * may be in use and still growing.
      */
-    private QemuImgCommand checkCommand(Path image) {
+    private QemuImgCommand fullCheckCommand(Path image) {
         return QemuImgCommand.of(settings, "check", "-q", "-f", "qcow2", image.toString());
     }
 
@@ -133,7 +133,7 @@ public final class ImageTruncationCheck {
 
     private static long minLength(Path image, String format) throws IOException {
         try (var file = FileChannel.open(image)) {
-            return format.equals("raw") ? RawContent.minLength(file) : minQcow2Length(file);
+            return format.equals("raw") ? RawImageInspector.minLength(file) : minQcow2Length(file);
         }
     }
 
@@ -142,7 +142,7 @@ public final class ImageTruncationCheck {
      * has a nonzero refcount.
      */
     private static long minQcow2Length(FileChannel file) throws IOException {
-        var header = read(file, 0, QCOW2_HEADER_BYTES);
+        var header = readUpTo(file, 0, QCOW2_HEADER_BYTES);
         if (header.limit() < QCOW2_HEADER_BYTES) {
             return QCOW2_HEADER_BYTES;
         }
@@ -155,7 +155,7 @@ public final class ImageTruncationCheck {
         int refcountBits = 1 << (version < 3 ? 4 : header.getInt(96) & 7);
         long tableOffset = header.getLong(48);
         long tableBytes = Math.min(MAX_REFCOUNT_TABLE_BYTES, header.getInt(56) * clusterBytes);
-        var table = read(file, tableOffset, (int) tableBytes);
+        var table = readUpTo(file, tableOffset, (int) tableBytes);
         if (table.limit() < tableBytes) {
             return tableOffset + tableBytes;
         }
@@ -164,7 +164,7 @@ public final class ImageTruncationCheck {
             if (blockOffset <= 0) {
                 continue;
             }
-            var refcounts = read(file, blockOffset, (int) clusterBytes);
+            var refcounts = readUpTo(file, blockOffset, (int) clusterBytes);
             if (refcounts.limit() < clusterBytes) {
                 return blockOffset + clusterBytes;
             }
@@ -181,7 +181,7 @@ public final class ImageTruncationCheck {
     }
 
     /** Reads up to {@code length} bytes, stopping at the end of the file. */
-    static ByteBuffer read(FileChannel file, long offset, int length) throws IOException {
+    static ByteBuffer readUpTo(FileChannel file, long offset, int length) throws IOException {
         var bytes = ByteBuffer.allocate(Math.max(0, length)).order(ByteOrder.BIG_ENDIAN);
         while (bytes.hasRemaining() && file.read(bytes, offset + bytes.position()) > 0) {
             // Continue until the buffer is full or the file ends.

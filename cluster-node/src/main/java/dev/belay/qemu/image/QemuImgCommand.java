@@ -16,7 +16,7 @@ public final class QemuImgCommand {
     private QemuImgCommand() {}
 
     public static QemuImgCommand of(QemuSettings settings, String... args) {
-        return new QemuImgCommand().with(settings.qemuImg().toString()).with(args);
+        return new QemuImgCommand().withArgs(settings.qemuImg().toString()).withArgs(args);
     }
 
     /** Returns a {@code convert} command with progress output enabled. */
@@ -24,7 +24,7 @@ public final class QemuImgCommand {
         return of(settings, "convert", "-p");
     }
 
-    public QemuImgCommand with(String... args) {
+    public QemuImgCommand withArgs(String... args) {
         command.addAll(List.of(args));
         return this;
     }
@@ -41,7 +41,7 @@ public final class QemuImgCommand {
      * file.
      */
     public QemuImgCommand withoutSmallHoles() {
-        return with("-S", "1M");
+        return withArgs("-S", "1M");
     }
 
     /**
@@ -49,7 +49,7 @@ public final class QemuImgCommand {
      * That can stall the drive for seconds, and Belay would then treat the drive as failed.
      */
     public QemuImgCommand withDirectWrites(boolean direct) {
-        return with("-t", direct ? "none" : "writeback");
+        return withArgs("-t", direct ? "none" : "writeback");
     }
 
     /** Runs the command with a limit on its total run time. */

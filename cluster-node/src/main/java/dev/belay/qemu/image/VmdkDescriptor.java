@@ -34,8 +34,8 @@ public final class VmdkDescriptor {
     private final Map<String, String> settings = new HashMap<>();
 
     private long totalSectors;
-    private Optional<String> unsupportedExtent = Optional.empty();
-    private boolean hasUtf8Names = true;
+    private Optional<String> unsupportedExtentType = Optional.empty();
+    private boolean areExtentNamesUtf8 = true;
 
     /**
      * Parses a descriptor.
@@ -63,10 +63,10 @@ public final class VmdkDescriptor {
         int equalsIndex = line.indexOf('=');
         if (extent.lookingAt()) {
             totalSectors += Long.parseLong(extent.group(2));
-            hasUtf8Names &= isUtf8(line);
+            areExtentNamesUtf8 &= isUtf8(line);
             if (!extent.group(1).equals("RW")
                     || !SUPPORTED_EXTENT_TYPES.contains(extent.group(3))) {
-                unsupportedExtent = Optional.of(extent.group(1) + " " + extent.group(3));
+                unsupportedExtentType = Optional.of(extent.group(1) + " " + extent.group(3));
             }
         } else if (equalsIndex > 0) {
             settings.putIfAbsent(
@@ -107,7 +107,7 @@ public final class VmdkDescriptor {
      * Returns the parent disk's path as recorded by the host that created the VMDK, or empty if no
      * parent is recorded.
      */
-    public Optional<String> parent() {
+    public Optional<String> parentPath() {
         var hint = setting("parentfilenamehint");
         var charset = isUtf8(hint) ? UTF_8 : Charset.forName(encoding(), UTF_8);
         return Optional.of(decode(hint, charset)).filter(name -> !name.isEmpty());
@@ -140,7 +140,7 @@ public final class VmdkDescriptor {
         }
         // A parentCID normally indicates a snapshot. A streamOptimized export is always
         // self-contained, even if it still has a parentCID.
-        if (parent().isEmpty()
+        if (parentPath().isEmpty()
                 && !setting("parentcid").matches("(?i)f*|0*")
                 && !setting("createtype").equals("streamOptimized")) {
             return defectOf(
@@ -150,13 +150,13 @@ public final class VmdkDescriptor {
         if (isEmbedded) {
             return Optional.empty(); // The only extent is the file itself.
         }
-        if (!hasUtf8Names) {
+        if (!areExtentNamesUtf8) {
             return defectOf(
                     "names its files in the encoding %s, which QEMU cannot read."
                             .formatted(encoding()),
                     "Convert this descriptor with iconv -f %s -t UTF-8.".formatted(encoding()));
         }
-        return unsupportedExtent.map(type ->
+        return unsupportedExtentType.map(type ->
                 new Defect(
                         "has an extent of type %s, which QEMU would leave out.".formatted(type),
                         "Clone the disk with vmkfstools -i, and use the clone."));

@@ -30,19 +30,19 @@ final class AdoptionRules {
      * Returns one message for each obstacle to adoption. The message also explains how to remove
      * the obstacle.
      */
-    static List<String> findObstacles(XmlElement domain, UnaryOperator<String> networkLookup) {
+    static List<String> findObstacles(XmlElement domain, UnaryOperator<String> networkXmlByName) {
         var rules = new AdoptionRules(domain);
         rules.checkMachine();
         domain.findAll("devices")
                 .forEach(devices ->
                         devices.children()
-                                .forEach(device -> rules.checkDevice(device, networkLookup)));
+                                .forEach(device -> rules.checkDevice(device, networkXmlByName)));
         return rules.obstacles.stream().distinct().toList();
     }
 
     private void checkMachine() {
         addObstacleIf(
-                !Set.of("x86_64", "i686").contains(domain.get("os/type", "arch")),
+                !Set.of("x86_64", "i686").contains(domain.attribute("os/type", "arch")),
                 "Only x86 guests can be adopted.");
         addObstacleIf(
                 DomainDefinition.isXen(domain) && domain.text("os/type").equals("hvm"),
@@ -65,19 +65,19 @@ final class AdoptionRules {
                 domain.findAll("devices/interface").size() > MAX_NICS,
                 "The VM can have at most " + MAX_NICS + " NICs. Remove the others.");
         addObstacleIf(
-                !Set.of("", "file").contains(domain.get("os/nvram", "type")),
+                !Set.of("", "file").contains(domain.attribute("os/nvram", "type")),
                 "The UEFI variables are not in a file. Copy them to one, and update <nvram>.");
     }
 
-    private void checkDevice(XmlElement device, UnaryOperator<String> networkLookup) {
-        var type = device.get("type");
+    private void checkDevice(XmlElement device, UnaryOperator<String> networkXmlByName) {
+        var type = device.attribute("type");
         switch (device.name()) {
             case "disk" -> checkDisk(device);
-            case "interface" -> checkNic(device, networkLookup);
+            case "interface" -> checkNic(device, networkXmlByName);
             case "tpm" ->
                     addObstacleIf(
-                            !device.get("backend", "type").equals("emulator")
-                                    || device.get("backend", "version").equals("1.2")
+                            !device.attribute("backend", "type").equals("emulator")
+                                    || device.attribute("backend", "version").equals("1.2")
                                     || device.has("backend/encryption")
                                     || device.has("backend/source"),
                             "Only an emulated, unencrypted TPM 2.0 with its state in the default location can follow the VM to another server. Suspend BitLocker or similar, then replace or remove the TPM.");
@@ -106,24 +106,24 @@ final class AdoptionRules {
     }
 
     private void checkDisk(XmlElement disk) {
-        var name = "Disk " + disk.get("target", "dev");
-        var type = disk.get("type");
-        if (!disk.get("device").equals("disk")) {
+        var label = "Disk " + disk.attribute("target", "dev");
+        var type = disk.attribute("type");
+        if (!disk.attribute("device").equals("disk")) {
             addObstacleIf(
                     disk.has("source") && !(type.equals("file") && disk.has("readonly")),
-                    name
+                    label
                             + " is a passed-through, remote or writable drive. Eject its medium, or remove it.");
             return;
         }
         addObstacleIf(
                 !Set.of("file", "block").contains(type),
-                name
+                label
                         + " has the type "
                         + type
                         + ". Give the path of a file or block device instead.");
         addObstacleIf(
-                !Set.of("", "raw", "qcow2").contains(disk.get("driver", "type")),
-                name + " is neither raw nor qcow2. Convert it with qemu-img convert.");
+                !Set.of("", "raw", "qcow2").contains(disk.attribute("driver", "type")),
+                label + " is neither raw nor qcow2. Convert it with qemu-img convert.");
         for (var feature :
                 List.of(
                         "shareable",
@@ -134,30 +134,30 @@ final class AdoptionRules {
             addObstacleIf(
                     disk.has(feature),
                     "%s uses <%s>, which Belay does not support. Replace it with a plain image."
-                            .formatted(name, feature.replace("source/", "")));
+                            .formatted(label, feature.replace("source/", "")));
         }
     }
 
-    private void checkNic(XmlElement nic, UnaryOperator<String> networkLookup) {
-        var name = "NIC " + nic.get("mac", "address");
+    private void checkNic(XmlElement nic, UnaryOperator<String> networkXmlByName) {
+        var label = "NIC " + nic.attribute("mac", "address");
         addObstacleIf(
-                DomainDefinition.bridge(nic, networkLookup).isEmpty() || nic.has("virtualport"),
-                name
+                DomainDefinition.bridge(nic, networkXmlByName).isEmpty() || nic.has("virtualport"),
+                label
                         + " is not on a plain Linux bridge. NAT, routed, macvtap and Open vSwitch networks cannot fail over. Attach it to a bridge that all servers have.");
         for (var feature : List.of("filterref", "port", "script", "backenddomain", "bandwidth")) {
             addObstacleIf(
                     nic.has(feature),
                     "%s uses <%s>, which Belay would not apply. Remove it."
-                            .formatted(name, feature));
+                            .formatted(label, feature));
         }
         addObstacleIf(
                 nic.has("vlan")
                         && (DomainDefinition.isXen(domain)
-                                || nic.get("vlan", "trunk").equals("yes")),
-                name + " has a VLAN setting that Belay cannot apply. Use a bridge for each VLAN.");
+                                || nic.attribute("vlan", "trunk").equals("yes")),
+                label + " has a VLAN setting that Belay cannot apply. Use a bridge for each VLAN.");
         addObstacleIf(
-                !Set.of("", "1").contains(nic.get("driver", "queues")),
-                name + " has several queues. Remove the queues setting.");
+                !Set.of("", "1").contains(nic.attribute("driver", "queues")),
+                label + " has several queues. Remove the queues setting.");
     }
 
     private void addObstacleIf(boolean condition, String reason) {

@@ -85,9 +85,9 @@ public final class DomainCheck {
         return Stream.of(
                         DomainDefinition.removableMediaPaths(domain),
                         domain.findAll("devices/disk/target").stream()
-                                .map(target -> target.get("dev")),
+                                .map(target -> target.attribute("dev")),
                         domain.findAll("devices/interface/mac").stream()
-                                .map(mac -> mac.get("address")),
+                                .map(mac -> mac.attribute("address")),
                         Stream.of("hostdev", "filesystem", "memory", "shmem")
                                 .flatMap(name -> domain.findAll("devices/" + name).stream())
                                 .map(XmlElement::name))

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * @param storedHash the hash of the file in which libvirt stored that definition
  */
 public record DomainClaim(
-        String uuid, String vm, String domain, String appliedHash, String storedHash) {
+        String uuid, String vmName, String domainName, String appliedHash, String storedHash) {
     static final Path DIRECTORY = Path.of("/var/lib/libvirt/belay");
     private static final String SUFFIX = ".claim";
 
@@ -42,18 +42,18 @@ public record DomainClaim(
 
     /** Returns a warning if the definition was edited outside Belay. */
     public Optional<String> externalEditWarning(String server) {
-        var currentXml = Virsh.local().storedXml(domain);
+        var currentXml = Virsh.local().storedXml(domainName);
         return storedHash.isEmpty()
                         || currentXml.isEmpty()
                         || Sha256.hex(currentXml).equals(storedHash)
                 ? Optional.empty()
                 : Optional.of(
                         "The libvirt definition of %1$s was edited on %2$s, which has no effect yet. Undo the edit, or stop the VM and run on that server: belay vm change %1$s --from-libvirt"
-                                .formatted(vm, server));
+                                .formatted(vmName, server));
     }
 
     void write() throws IOException {
-        DurableFile.write(file(uuid), String.join("\n", vm, domain, appliedHash, storedHash, ""));
+        DurableFile.write(file(uuid), String.join("\n", vmName, domainName, appliedHash, storedHash, ""));
     }
 
     void delete() throws IOException {

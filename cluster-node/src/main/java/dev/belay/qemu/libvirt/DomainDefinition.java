@@ -79,7 +79,7 @@ public final class DomainDefinition {
         }
         boolean usesHostCpu =
                 Set.of("host-model", "host-passthrough", "maximum")
-                        .contains(domain.get("cpu", "mode"));
+                        .contains(domain.attribute("cpu", "mode"));
         return VmSpec.of(vm, (int) Math.ceilDiv(parseNumber(domain.text("memory")), 1024))
                 .withCpus((int) parseNumber(domain.text("vcpu")))
                 .withBoot(
@@ -99,7 +99,7 @@ public final class DomainDefinition {
                 // without Secure Boot.
                 .withFirmware(hasUefiVariables(domain) ? Firmware.UEFI_SECURE : Firmware.BIOS)
                 .withHardware(
-                        Hardware.LEGACY
+                        Hardware.UNSPECIFIED
                                 .withUuid(Optional.of(uuid()))
                                 .withCpu(Optional.of("host").filter(_ -> usesHostCpu))
                                 .withGenerationId(nonBlank(domain.text("genid")))
@@ -125,13 +125,13 @@ public final class DomainDefinition {
         for (var disk : diskElements(domain)) {
             disks.add(
                     new DiskSpec(
-                            disk.get("target", "dev"),
+                            disk.attribute("target", "dev"),
                             DiskKind.SHARED,
                             Optional.of(sourcePath(disk)),
-                            nonBlank(disk.get("driver", "type")).orElse("raw"),
+                            nonBlank(disk.attribute("driver", "type")).orElse("raw"),
                             0,
                             disk.has("readonly"),
-                            Set.of("virtio", "xen").contains(disk.get("target", "bus"))
+                            Set.of("virtio", "xen").contains(disk.attribute("target", "bus"))
                                     ? DiskBus.VIRTIO
                                     : DiskBus.SATA));
         }
@@ -139,7 +139,7 @@ public final class DomainDefinition {
             disks.add(
                     DiskSpec.UEFI_VARIABLES
                             .withPath(nvramPath())
-                            .withFormat(nonBlank(domain.get("os/nvram", "format")).orElse("raw")));
+                            .withFormat(nonBlank(domain.attribute("os/nvram", "format")).orElse("raw")));
         }
         if (domain.has("devices/tpm")) {
             disks.add(
@@ -154,7 +154,7 @@ public final class DomainDefinition {
      * 0.9, and counts as no profile.
      */
     public Optional<String> tpmProfile() {
-        return nonBlank(domain.get("devices/tpm/backend/profile", "name"))
+        return nonBlank(domain.attribute("devices/tpm/backend/profile", "name"))
                 .filter(name -> !name.equals("null"));
     }
 
@@ -163,7 +163,7 @@ public final class DomainDefinition {
     }
 
     private String nvramPath() {
-        return nonBlank(domain.get("os/nvram/source", "file"))
+        return nonBlank(domain.attribute("os/nvram/source", "file"))
                 .or(() -> nonBlank(domain.text("os/nvram")))
                 .orElse("/var/lib/libvirt/qemu/nvram/%s_VARS.fd".formatted(name()));
     }
@@ -180,85 +180,85 @@ public final class DomainDefinition {
     /**
      * Returns the XML with its disk and NVRAM paths replaced.
      *
-     * @param files maps each old path to a new file of the same format
+     * @param replacements maps each old path to a new file of the same format
      */
-    public String withFiles(Map<String, Path> files) {
+    public String xmlWithReplacedPaths(Map<String, Path> replacements) {
         var copy = XmlElement.parse(xml);
         for (var disk : diskElements(copy)) {
-            Optional.ofNullable(files.get(sourcePath(disk)))
+            Optional.ofNullable(replacements.get(sourcePath(disk)))
                     .ifPresent(file -> setSource(disk, "file", file));
         }
-        Optional.ofNullable(files.get(nvramPath()))
+        Optional.ofNullable(replacements.get(nvramPath()))
                 .ifPresent(file ->
                         copy.getOrAddChild("os")
                                 .getOrAddChild("nvram")
-                                .unset("type")
+                                .removeAttributes("type")
                                 .setText(file.toString()));
-        return copy.xml();
+        return copy.toXml();
     }
 
     private static NicSpec toNicSpec(XmlElement nic, UnaryOperator<String> networkLookup) {
         var model =
                 Stream.of(NicModel.values())
                         .filter(candidate ->
-                                candidate.name().equalsIgnoreCase(nic.get("model", "type")))
+                                candidate.name().equalsIgnoreCase(nic.attribute("model", "type")))
                         .findFirst()
                         .orElse(NicModel.VIRTIO);
         var spec =
                 new NicSpec(
                         bridge(nic, networkLookup).orElseThrow(),
-                        nic.get("mac", "address"),
+                        nic.attribute("mac", "address"),
                         Optional.empty(),
                         model);
-        return nic.has("vlan") ? spec.withVlan((int) parseNumber(nic.get("vlan/tag", "id"))) : spec;
+        return nic.has("vlan") ? spec.withVlan((int) parseNumber(nic.attribute("vlan/tag", "id"))) : spec;
     }
 
     /** Returns the NIC's bridge; empty if it is not on a plain Linux bridge. */
     static Optional<String> bridge(XmlElement nic, UnaryOperator<String> networkLookup) {
-        return switch (nic.get("type")) {
-            case "bridge" -> nonBlank(nic.get("source", "bridge"));
+        return switch (nic.attribute("type")) {
+            case "bridge" -> nonBlank(nic.attribute("source", "bridge"));
             case "network" ->
-                    Optional.of(XmlElement.parse(networkLookup.apply(nic.get("source", "network"))))
+                    Optional.of(XmlElement.parse(networkLookup.apply(nic.attribute("source", "network"))))
                             .filter(network ->
-                                    network.get("forward", "mode").equals("bridge")
+                                    network.attribute("forward", "mode").equals("bridge")
                                             && Stream.of("virtualport", "vlan", "portgroup", "port")
                                                     .noneMatch(network::has))
-                            .flatMap(network -> nonBlank(network.get("bridge", "name")));
+                            .flatMap(network -> nonBlank(network.attribute("bridge", "name")));
             default -> Optional.empty();
         };
     }
 
     static boolean isXen(XmlElement domain) {
-        return domain.get("type").equals("xen");
+        return domain.attribute("type").equals("xen");
     }
 
     static boolean hasUefiVariables(XmlElement domain) {
-        return (domain.get("os", "firmware").equals("efi")
-                        || domain.get("os/loader", "type").equals("pflash"))
-                && !domain.get("os/loader", "stateless").equals("yes");
+        return (domain.attribute("os", "firmware").equals("efi")
+                        || domain.attribute("os/loader", "type").equals("pflash"))
+                && !domain.attribute("os/loader", "stateless").equals("yes");
     }
 
     static List<XmlElement> diskElements(XmlElement domain) {
         return domain.findAll("devices/disk").stream()
-                .filter(disk -> disk.get("device").equals("disk"))
+                .filter(disk -> disk.attribute("device").equals("disk"))
                 .toList();
     }
 
     static Stream<String> removableMediaPaths(XmlElement domain) {
         return domain.findAll("devices/disk").stream()
-                .filter(disk -> !disk.get("device").equals("disk"))
+                .filter(disk -> !disk.attribute("device").equals("disk"))
                 .map(DomainDefinition::sourcePath);
     }
 
     static String sourcePath(XmlElement disk) {
-        return disk.get("source", "file") + disk.get("source", "dev");
+        return disk.attribute("source", "file") + disk.attribute("source", "dev");
     }
 
     static void setSource(XmlElement disk, String type, Path path) {
-        disk.set("type", type)
+        disk.setAttribute("type", type)
                 .remove("source", "backingStore")
-                .add("source")
-                .set(type.equals("file") ? "file" : "dev", path.toString());
+                .addChild("source")
+                .setAttribute(type.equals("file") ? "file" : "dev", path.toString());
     }
 
     private static Optional<String> nonBlank(String text) {

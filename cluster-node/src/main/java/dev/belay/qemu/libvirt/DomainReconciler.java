@@ -32,16 +32,16 @@ public final class DomainReconciler {
     private static final Duration RETEST_INTERVAL = Duration.ofHours(1);
 
     /**
-     * An attempt to reconcile a domain. It is repeated at {@code nextDueNanos}, or earlier if its
+     * An attempt to reconcile a domain. It is repeated at {@code nextDue}, or earlier if its
      * inputs change.
      */
-    private record Attempt(List<Object> inputs, TimeMark nextDueNanos, int failures) {}
+    private record Attempt(List<Object> inputs, TimeMark nextDue, int consecutiveFailures) {}
 
     private final Supplier<Map<String, VmSpec>> adoptedVms;
     private final Predicate<VmName> isRunningLocally;
     private final TrialStart.TpmLauncher tpmLauncher;
     private final Map<String, Attempt> lastAttempts = new HashMap<>();
-    private TimeMark nextPollNanos = TimeMark.now();
+    private TimeMark nextPoll = TimeMark.now();
     private Optional<String> libvirtError = Optional.empty();
 
     /**
@@ -72,8 +72,8 @@ public final class DomainReconciler {
         for (var uuid : uuids) {
             var lastAttempt = lastAttempts.get(uuid);
             if (lastAttempt == null
-                    || lastAttempt.nextDueNanos().hasPassed()
-                    || !lastAttempt.inputs().equals(inputs(specs.get(uuid)))) {
+                    || lastAttempt.nextDue().hasPassed()
+                    || !lastAttempt.inputs().equals(currentInputs(specs.get(uuid)))) {
                 LockedDomain.tryLock(uuid, Duration.ZERO)
                         .ifPresent(domain -> reconcile(uuid, domain));
             }
@@ -81,13 +81,13 @@ public final class DomainReconciler {
     }
 
     private void pollLibvirt() {
-        if (nextPollNanos.hasPassed()) {
-            libvirtError = captureError(() -> Virsh.local().checkVersion(false));
-            nextPollNanos = TimeMark.after(RETRY_INTERVAL);
+        if (nextPoll.hasPassed()) {
+            libvirtError = captureError(() -> Virsh.local().requireSupportedVersion(false));
+            nextPoll = TimeMark.after(RETRY_INTERVAL);
         }
     }
 
-    private List<Object> inputs(@Nullable VmSpec spec) {
+    private List<Object> currentInputs(@Nullable VmSpec spec) {
         if (spec == null) {
             return List.of();
         }
@@ -109,18 +109,18 @@ public final class DomainReconciler {
                     spec == null
                             ? libvirtError.or(() -> captureError(domain::abandon))
                             : captureError(() -> prepare(domain, spec));
-            int failures = lastAttempts.containsKey(uuid) ? lastAttempts.get(uuid).failures() : 0;
+            int consecutiveFailures = lastAttempts.containsKey(uuid) ? lastAttempts.get(uuid).consecutiveFailures() : 0;
             var delay =
                     spec == null
                             ? RETRY_INTERVAL
-                            : problem.map(reason -> retryDelay(reason, failures))
+                            : problem.map(reason -> retryDelay(reason, consecutiveFailures))
                                     .orElse(RETEST_INTERVAL);
             lastAttempts.put(
                     uuid,
                     new Attempt(
-                            inputs(spec),
+                            currentInputs(spec),
                             TimeMark.after(delay),
-                            problem.isEmpty() ? 0 : failures + 1));
+                            problem.isEmpty() ? 0 : consecutiveFailures + 1));
             if (spec != null) {
                 TrialStart.recordResult(spec.adopted().orElseThrow(), problem.orElse(""));
             } else {
@@ -144,19 +144,19 @@ public final class DomainReconciler {
             throw new HypervisorException(problem.get(), true);
         }
         if (spec.hardware().hasTpm()) {
-            Virsh.local().checkVersion(true);
+            Virsh.local().requireSupportedVersion(true);
         }
         domain.define(spec);
-        boolean hasPassed =
+        boolean lastTrialSucceeded =
                 TrialStart.lastResult(spec.adopted().orElseThrow()).equals(Optional.of(""));
-        if (!isRunningLocally.test(spec.name()) && !(hasPassed && hasThirdPartyHooks())) {
+        if (!isRunningLocally.test(spec.name()) && !(lastTrialSucceeded && hasThirdPartyHooks())) {
             TrialStart.run(domain, spec, tpmLauncher);
         }
     }
 
-    private static Duration retryDelay(String problem, int failures) {
+    private static Duration retryDelay(String problem, int consecutiveFailures) {
         return problem.startsWith(TrialStart.FAILURE_PREFIX) && hasThirdPartyHooks()
-                ? RETRY_INTERVAL.multipliedBy(1L << Math.min(failures, MAX_BACKOFF_DOUBLINGS))
+                ? RETRY_INTERVAL.multipliedBy(1L << Math.min(consecutiveFailures, MAX_BACKOFF_DOUBLINGS))
                 : RETRY_INTERVAL;
     }
 

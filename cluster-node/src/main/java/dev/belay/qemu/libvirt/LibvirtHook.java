@@ -24,7 +24,7 @@ public record LibvirtHook(Virsh virsh) {
     private static final Path APPARMOR_DIR = Path.of("/etc/apparmor.d");
 
     public Path file() {
-        return Path.of("/etc/libvirt/hooks", virsh.driverDirectory() + ".d", "belay");
+        return Path.of("/etc/libvirt/hooks", virsh.driverDirectoryName() + ".d", "belay");
     }
 
     public boolean isInstalled() {
@@ -34,7 +34,7 @@ public record LibvirtHook(Virsh virsh) {
     public List<Path> thirdPartyHooks() {
         var directory = file().resolveSibling("");
         return Stream.concat(
-                        Stream.of(directory.resolveSibling(virsh.driverDirectory())),
+                        Stream.of(directory.resolveSibling(virsh.driverDirectoryName())),
                         Stream.ofNullable(directory.toFile().list())
                                 .flatMap(Stream::of)
                                 .sorted()
@@ -47,7 +47,7 @@ public record LibvirtHook(Virsh virsh) {
     }
 
     void install() throws IOException {
-        allowSockets(APPARMOR_DIR);
+        addAppArmorRule(APPARMOR_DIR);
         if (!isInstalled()) {
             DurableFile.write(
                     file(),
@@ -58,17 +58,17 @@ public record LibvirtHook(Virsh virsh) {
         }
     }
 
-    static void allowSockets(Path apparmor) throws IOException {
-        var profile = Virsh.readOrEmpty(apparmor.resolve("abstractions/libvirt-qemu"));
-        var file =
-                apparmor.resolve(
+    static void addAppArmorRule(Path appArmorDir) throws IOException {
+        var profile = Virsh.readOrEmpty(appArmorDir.resolve("abstractions/libvirt-qemu"));
+        var rulesFile =
+                appArmorDir.resolve(
                         profile.contains("libvirt-qemu.d")
                                 ? "abstractions/libvirt-qemu.d/belay"
                                 : "local/abstractions/libvirt-qemu");
-        var rules = Virsh.readOrEmpty(file);
+        var rules = Virsh.readOrEmpty(rulesFile);
         if (!profile.isEmpty() && !rules.contains(APPARMOR_RULE)) {
             DurableFile.write(
-                    file, rules + "\n# Sockets of VMs that Belay protects\n" + APPARMOR_RULE);
+                    rulesFile, rules + "\n# Sockets of VMs that Belay protects\n" + APPARMOR_RULE);
         }
     }
 

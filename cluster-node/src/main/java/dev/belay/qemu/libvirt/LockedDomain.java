@@ -91,14 +91,14 @@ public final class LockedDomain implements AutoCloseable {
      */
     public void define(VmSpec spec) throws IOException {
         claim(spec, true);
-        var adopted = spec.adopted().orElseThrow();
-        var hash = Sha256.hex(adopted.definition());
-        var storedXml = virsh.storedXml(adopted.domain());
+        var adoptedDomain = spec.adopted().orElseThrow();
+        var hash = Sha256.hex(adoptedDomain.definition());
+        var storedXml = virsh.storedXml(adoptedDomain.domain());
         if (storedXml.isEmpty()
                 || DomainClaim.read(uuid)
                         .filter(claim ->
                                 claim.appliedHash().equals(hash)
-                                        && claim.vm().equals(spec.name().value()))
+                                        && claim.vmName().equals(spec.name().value()))
                         .isEmpty()) {
             if (storedXml.isEmpty()
                     && DomainClaim.read(uuid)
@@ -111,15 +111,15 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     public void redefine(VmSpec spec) throws IOException {
-        var adopted = spec.adopted().orElseThrow();
-        saveDefinition("replaced", virsh.storedXml(adopted.domain()));
-        virsh.define(adopted.definition());
+        var adoptedDomain = spec.adopted().orElseThrow();
+        saveDefinition("replaced", virsh.storedXml(adoptedDomain.domain()));
+        virsh.define(adoptedDomain.definition());
         new DomainClaim(
                         uuid,
                         spec.name().value(),
-                        adopted.domain(),
-                        Sha256.hex(adopted.definition()),
-                        Sha256.hex(virsh.storedXml(adopted.domain())))
+                        adoptedDomain.domain(),
+                        Sha256.hex(adoptedDomain.definition()),
+                        Sha256.hex(virsh.storedXml(adoptedDomain.domain())))
                 .write();
     }
 
@@ -131,25 +131,25 @@ public final class LockedDomain implements AutoCloseable {
         var name = spec.adopted().orElseThrow().domain();
         // libvirt may not have noticed yet that the VM's previous process was killed.
         virsh.destroyIfStartedByBelay(name, uuid);
-        virsh.createPaused(name, definition.xml(), directory);
+        virsh.createPaused(name, definition.toXml(), directory);
     }
 
     /** Saves a backup copy of a definition for the administrator, and returns the file. */
     public Path saveDefinition(String label, String xml) throws IOException {
-        var file = savedFile(label);
+        var file = savedDefinitionFile(label);
         if (!xml.isEmpty()) {
             DurableFile.writeSecret(file, xml.getBytes(UTF_8));
         }
         return file;
     }
 
-    private Path savedFile(String label) {
+    private Path savedDefinitionFile(String label) {
         return DomainClaim.DIRECTORY.resolve(uuid + "." + label + ".xml");
     }
 
     /** Returns the definition that {@link #abandon} last removed from libvirt. */
     public Optional<DomainDefinition> removedDefinition() {
-        return Optional.of(Virsh.readOrEmpty(savedFile("removed")))
+        return Optional.of(Virsh.readOrEmpty(savedDefinitionFile("removed")))
                 .filter(xml -> !xml.isEmpty())
                 .map(DomainDefinition::new);
     }
@@ -170,8 +170,8 @@ public final class LockedDomain implements AutoCloseable {
         // image was saved.
         virsh.execute("managedsave-remove", uuid);
         DomainClaim.read(uuid).orElseThrow().delete();
-        Files.deleteIfExists(savedFile("released"));
-        Files.deleteIfExists(savedFile("removed"));
+        Files.deleteIfExists(savedDefinitionFile("released"));
+        Files.deleteIfExists(savedDefinitionFile("removed"));
         Files.deleteIfExists(namesFile());
         TrialStart.deleteResult(uuid);
     }
@@ -185,19 +185,19 @@ public final class LockedDomain implements AutoCloseable {
         if (claim.isEmpty()) {
             return;
         }
-        var storedXml = virsh.storedXml(claim.get().domain());
+        var storedXml = virsh.storedXml(claim.get().domainName());
         boolean isReleasedManually =
-                Files.exists(savedFile("released"))
+                Files.exists(savedDefinitionFile("released"))
                         && !Sha256.hex(storedXml).equals(claim.get().storedHash());
         if (claim.get().appliedHash().isEmpty()) {
             // The adoption includes a trial start. The domain is left over from it if Belay exited
             // in the meantime.
-            virsh.destroyIfStartedByBelay(claim.get().domain(), uuid);
+            virsh.destroyIfStartedByBelay(claim.get().domainName(), uuid);
         } else if (storedXml.contains(uuid) && !isReleasedManually) {
             saveDefinition("removed", storedXml);
-            if (!formerNames().contains(new VmName(claim.get().vm()))) {
+            if (!formerNames().contains(new VmName(claim.get().vmName()))) {
                 DurableFile.write(
-                        namesFile(), claim.get().vm() + "\n" + Virsh.readOrEmpty(namesFile()));
+                        namesFile(), claim.get().vmName() + "\n" + Virsh.readOrEmpty(namesFile()));
             }
             virsh.execute(
                     ("undefine --managed-save "

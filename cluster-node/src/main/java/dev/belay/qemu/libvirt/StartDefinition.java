@@ -31,9 +31,9 @@ public final class StartDefinition {
         domain = XmlElement.parse(spec.adopted().orElseThrow().definition());
         domain.remove("metadata/belay:start")
                 .getOrAddChild("metadata")
-                .add("belay:start")
-                .set("xmlns:belay", "urn:belay:vm")
-                .set("ticket", directory.ticket());
+                .addChild("belay:start")
+                .setAttribute("xmlns:belay", "urn:belay:vm")
+                .setAttribute("ticket", directory.ticket());
     }
 
     /**
@@ -43,39 +43,39 @@ public final class StartDefinition {
      *     vd0}, {@code vd1} and so on
      */
     public StartDefinition forQemu(List<String> taps, List<String> arguments) {
-        domain.set("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");
+        domain.setAttribute("xmlns:qemu", "http://libvirt.org/schemas/domain/qemu/1.0");
         // Only Belay may decide to start a guest again.
         domain.getOrAddChild("on_poweroff").setText("destroy");
         domain.getOrAddChild("on_crash").setText("destroy");
         spec.hardware().generationId().ifPresent(id -> domain.getOrAddChild("genid").setText(id));
         var disks = DomainDefinition.diskElements(domain);
-        for (int k = 0; k < disks.size(); k++) {
-            adaptDisk(disks.get(k), k);
+        for (int i = 0; i < disks.size(); i++) {
+            adaptDisk(disks.get(i), i);
         }
         // Disable I/O threads. Disk mirroring changes QEMU's block graph, and such changes have
         // been tested only on the main thread.
         Stream.concat(
                         domain.findAll("devices/controller/driver").stream(),
                         domain.findAll("devices/disk/driver").stream())
-                .forEach(driver -> driver.unset("iothread").remove("iothreads"));
+                .forEach(driver -> driver.removeAttributes("iothread").remove("iothreads"));
         var nics = domain.findAll("devices/interface");
-        for (int k = 0; k < nics.size(); k++) {
-            var nic = nics.get(k).set("type", "ethernet").remove("source", "target", "vlan");
-            nic.add("target").set("dev", taps.get(k)).set("managed", "no");
-            if (nic.get("model", "type").startsWith("virtio")) {
-                nic.getOrAddChild("driver").set("name", "qemu");
+        for (int i = 0; i < nics.size(); i++) {
+            var nic = nics.get(i).setAttribute("type", "ethernet").remove("source", "target", "vlan");
+            nic.addChild("target").setAttribute("dev", taps.get(i)).setAttribute("managed", "no");
+            if (nic.attribute("model", "type").startsWith("virtio")) {
+                nic.getOrAddChild("driver").setAttribute("name", "qemu");
             }
         }
         domain.findAll("devices/tpm")
                 .forEach(tpm ->
                         tpm.remove("backend")
-                                .add("backend")
-                                .set("type", "external")
-                                .add("source")
-                                .set("type", "unix")
-                                .set("mode", "connect")
-                                .set("path", directory.tpmSocket().toString()));
-        var commandLine = domain.add("qemu:commandline");
+                                .addChild("backend")
+                                .setAttribute("type", "external")
+                                .addChild("source")
+                                .setAttribute("type", "unix")
+                                .setAttribute("mode", "connect")
+                                .setAttribute("path", directory.tpmSocket().toString()));
+        var commandLine = domain.addChild("qemu:commandline");
         Stream.concat(
                         Stream.of(
                                 "-chardev",
@@ -86,7 +86,7 @@ public final class StartDefinition {
                                 "-qmp",
                                 "chardev:qmp0"),
                         arguments.stream())
-                .forEach(arg -> commandLine.add("qemu:arg").set("value", arg));
+                .forEach(arg -> commandLine.addChild("qemu:arg").setAttribute("value", arg));
         return this;
     }
 
@@ -94,11 +94,11 @@ public final class StartDefinition {
         var alias = "ua-vblk" + index;
         var overrides =
                 domain.getOrAddChild("qemu:override")
-                        .add("qemu:device")
-                        .set("alias", alias)
-                        .add("qemu:frontend");
+                        .addChild("qemu:device")
+                        .setAttribute("alias", alias)
+                        .addChild("qemu:frontend");
         addOverride(overrides, "drive", "vd" + index);
-        if (disk.get("target", "bus").equals("scsi") && !disk.has("serial")) {
+        if (disk.attribute("target", "bus").equals("scsi") && !disk.has("serial")) {
             // Keep the ID that libvirt would derive from the original alias, because the disk's
             // name in the guest depends on it.
             addOverride(
@@ -106,33 +106,33 @@ public final class StartDefinition {
                     "device_id",
                     "drive-"
                             + (disk.has("alias")
-                                    ? disk.get("alias", "name")
+                                    ? disk.attribute("alias", "name")
                                     : Stream.of("controller", "bus", "target", "unit")
-                                            .map(attribute -> disk.get("address", attribute))
+                                            .map(attribute -> disk.attribute("address", attribute))
                                             .collect(joining("-", "scsi", ""))));
         }
-        disk.getOrAddChild("alias").set("name", alias);
-        DomainDefinition.setSource(disk, "file", directory.disk(index));
+        disk.getOrAddChild("alias").setAttribute("name", alias);
+        DomainDefinition.setSource(disk, "file", directory.diskPath(index));
         var driver =
                 disk.getOrAddChild("driver")
-                        .unset("io", "copy_on_read", "detect_zeroes", "discard_no_unref")
+                        .removeAttributes("io", "copy_on_read", "detect_zeroes", "discard_no_unref")
                         .remove("metadata_cache");
         // libvirt sees only a placeholder file for the disk. That file is on tmpfs, which does not
         // support direct I/O.
-        driver.set("type", "raw")
-                .set(
+        driver.setAttribute("type", "raw")
+                .setAttribute(
                         "cache",
-                        Set.of("directsync", "writethrough").contains(driver.get("cache"))
+                        Set.of("directsync", "writethrough").contains(driver.attribute("cache"))
                                 ? "writethrough"
                                 : "writeback")
-                .set("error_policy", "stop")
-                .set(
+                .setAttribute("error_policy", "stop")
+                .setAttribute(
                         "rerror_policy",
                         spec.disks().get(index).kind() == DiskKind.MIRRORED ? "report" : "stop");
     }
 
     private static void addOverride(XmlElement frontend, String name, String value) {
-        frontend.add("qemu:property").set("name", name).set("type", "string").set("value", value);
+        frontend.addChild("qemu:property").setAttribute("name", name).setAttribute("type", "string").setAttribute("value", value);
     }
 
     /** Adapts the domain for Xen, with a block device for each disk. */
@@ -142,15 +142,15 @@ public final class StartDefinition {
         Stream.of("on_poweroff", "on_reboot", "on_crash")
                 .forEach(event -> domain.getOrAddChild(event).setText("preserve"));
         var disks = DomainDefinition.diskElements(domain);
-        for (int k = 0; k < disks.size(); k++) {
-            DomainDefinition.setSource(disks.get(k), "block", devices.get(k));
-            disks.get(k).remove("driver").add("driver").set("name", "phy").set("type", "raw");
+        for (int i = 0; i < disks.size(); i++) {
+            DomainDefinition.setSource(disks.get(i), "block", devices.get(i));
+            disks.get(i).remove("driver").addChild("driver").setAttribute("name", "phy").setAttribute("type", "raw");
         }
         var nics = domain.findAll("devices/interface");
-        for (int k = 0; k < nics.size(); k++) {
-            var nic = nics.get(k).set("type", "bridge").remove("source", "target");
-            nic.add("source").set("bridge", spec.nics().get(k).bridge());
-            nic.add("target").set("dev", vifs.get(k));
+        for (int i = 0; i < nics.size(); i++) {
+            var nic = nics.get(i).setAttribute("type", "bridge").remove("source", "target");
+            nic.addChild("source").setAttribute("bridge", spec.nics().get(i).bridge());
+            nic.addChild("target").setAttribute("dev", vifs.get(i));
         }
         return this;
     }
@@ -164,22 +164,22 @@ public final class StartDefinition {
                 .limit(1)
                 .filter(serial -> !serial.has("log"))
                 .forEach(serial ->
-                        serial.add("log").set("file", file.toString()).set("append", "on"));
+                        serial.addChild("log").setAttribute("file", file.toString()).setAttribute("append", "on"));
         return this;
     }
 
     /** Marks the start as a {@link TrialStart} so that third-party hooks can ignore it. */
     StartDefinition asTrial() {
-        domain.getOrAddChild("metadata").getOrAddChild("belay:start").set("trial", "yes");
+        domain.getOrAddChild("metadata").getOrAddChild("belay:start").setAttribute("trial", "yes");
         return this;
     }
 
-    StartDefinition without(String... paths) {
+    StartDefinition withoutElements(String... paths) {
         domain.remove(paths);
         return this;
     }
 
-    public String xml() {
-        return domain.xml();
+    public String toXml() {
+        return domain.toXml();
     }
 }

@@ -24,7 +24,7 @@ public record StartDirectory(String ticket) {
     private static final int SECTOR_BYTES = 512;
     private static final Duration CHCON_TIMEOUT = Duration.ofSeconds(10);
 
-    public static StartDirectory random() {
+    public static StartDirectory withRandomName() {
         return new StartDirectory(UUID.randomUUID().toString());
     }
 
@@ -43,7 +43,7 @@ public record StartDirectory(String ticket) {
     }
 
     /** Returns a disk's placeholder file (QEMU) or mount point (Xen). */
-    public Path disk(int index) {
+    public Path diskPath(int index) {
         return path().resolve("disk" + index);
     }
 
@@ -61,8 +61,8 @@ public record StartDirectory(String ticket) {
         Files.createDirectory(
                 path(),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        for (int k = 0; k < diskCount; k++) {
-            Files.write(disk(k), new byte[SECTOR_BYTES]);
+        for (int index = 0; index < diskCount; index++) {
+            Files.write(diskPath(index), new byte[SECTOR_BYTES]);
         }
         Files.createFile(ticketFile());
     }

@@ -21,7 +21,7 @@ final class TrialDisks implements Closeable {
     private static final int HANDSHAKE_BYTES = 152;
     private static final int MAX_REQUEST_BYTES = 4096;
 
-    private final ServerSocket server = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+    private final ServerSocket nbdSocket = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
 
     TrialDisks() throws IOException {
         Thread.ofVirtual().name("trial-nbd").start(this::serve);
@@ -34,15 +34,15 @@ final class TrialDisks implements Closeable {
      * the VM. Afterward, a failed trial would prevent the VM from starting, although it can run
      * without those drivers.
      */
-    List<String> arguments(VmSpec spec, boolean isAdoption) {
+    List<String> qemuArguments(VmSpec spec, boolean isAdoption) {
         var blockNodes = new ArrayList<String>();
-        for (int k = 0; k < spec.disks().size(); k++) {
-            blockNodes.add("null-co,read-zeroes=on,node-name=vd" + k);
+        for (int i = 0; i < spec.disks().size(); i++) {
+            blockNodes.add("null-co,read-zeroes=on,node-name=vd" + i);
         }
         blockNodes.add(
                 "nbd,node-name=remote,server.type=inet,server.host=%s,server.port=%d"
                         .formatted(
-                                server.getInetAddress().getHostAddress(), server.getLocalPort()));
+                                nbdSocket.getInetAddress().getHostAddress(), nbdSocket.getLocalPort()));
         if (isAdoption && !spec.mirroredDiskIndexes().isEmpty()) {
             blockNodes.add("blkdebug,node-name=gap,image.driver=null-co,image.size=" + SIZE_BYTES);
             blockNodes.add(
@@ -59,7 +59,7 @@ final class TrialDisks implements Closeable {
                         .putShort((short) 0)
                         .putLong(SIZE_BYTES)
                         .putShort((short) 1); // NBD_FLAG_HAS_FLAGS
-        try (var client = server.accept()) {
+        try (var client = nbdSocket.accept()) {
             client.getOutputStream().write(handshake.array());
             client.getInputStream().skipNBytes(MAX_REQUEST_BYTES);
         } catch (IOException _) {
@@ -69,6 +69,6 @@ final class TrialDisks implements Closeable {
 
     @Override
     public void close() throws IOException {
-        server.close();
+        nbdSocket.close();
     }
 }

@@ -36,9 +36,9 @@ public final class TrialStart {
      * Returns the error message of the last trial with this definition, or {@code ""} if that trial
      * passed. The Optional is empty if no result is recorded for this definition.
      */
-    public static Optional<String> lastResult(AdoptedDomain adopted) {
-        var hash = Sha256.hex(adopted.definition());
-        return Optional.of(Virsh.readOrEmpty(resultFile(adopted.uuid())))
+    public static Optional<String> lastResult(AdoptedDomain adoptedDomain) {
+        var hash = Sha256.hex(adoptedDomain.definition());
+        return Optional.of(Virsh.readOrEmpty(resultFile(adoptedDomain.uuid())))
                 .filter(text -> text.startsWith(hash))
                 .map(text -> text.substring(hash.length()));
     }
@@ -52,8 +52,8 @@ public final class TrialStart {
                 .filter(text -> !text.isEmpty());
     }
 
-    static void recordResult(AdoptedDomain adopted, String problem) throws IOException {
-        DurableFile.write(resultFile(adopted.uuid()), Sha256.hex(adopted.definition()) + problem);
+    static void recordResult(AdoptedDomain adoptedDomain, String error) throws IOException {
+        DurableFile.write(resultFile(adoptedDomain.uuid()), Sha256.hex(adoptedDomain.definition()) + error);
     }
 
     static void deleteResult(String uuid) throws IOException {
@@ -74,8 +74,8 @@ public final class TrialStart {
             return;
         }
         LibvirtHook.reloadLibvirt();
-        for (var startNanos = TimeMark.now(); !startAndCheckHook(domain, spec, tpmLauncher); ) {
-            if (startNanos.isOlderThan(RELOAD_TIMEOUT)) {
+        for (var reloadedAt = TimeMark.now(); !startAndCheckHook(domain, spec, tpmLauncher); ) {
+            if (reloadedAt.isOlderThan(RELOAD_TIMEOUT)) {
                 throw new HypervisorException(
                         "libvirt does not run Belay's hook. Restart it: systemctl restart libvirtd (or virtqemud).",
                         true);
@@ -98,18 +98,18 @@ public final class TrialStart {
      */
     private static boolean startAndCheckHook(
             LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
-        var adopted = spec.adopted().orElseThrow();
-        var directory = StartDirectory.random();
+        var adoptedDomain = spec.adopted().orElseThrow();
+        var directory = StartDirectory.withRandomName();
         var definition = new StartDefinition(spec, directory).asTrial();
         var taps =
                 IntStream.range(0, spec.nics().size())
-                        .mapToObj(k -> "blytry" + adopted.uuid().substring(0, 8) + k)
+                        .mapToObj(i -> "blytry" + adoptedDomain.uuid().substring(0, 8) + i)
                         .toList();
         try {
             if (spec.runsOnXen()) {
                 // A real Xen start would allocate all guest memory and read the kernel from the
                 // disk. So create no ticket, and test only that the hook refuses the start.
-                domain.createPaused(spec, definition.without("devices"), directory);
+                domain.createPaused(spec, definition.withoutElements("devices"), directory);
                 return false;
             }
             directory.create(spec.disks().size());
@@ -123,8 +123,8 @@ public final class TrialStart {
                 domain.createPaused(
                         spec,
                         definition
-                                .without("memoryBacking")
-                                .forQemu(taps, disks.arguments(spec, !domain.isAdopted())),
+                                .withoutElements("memoryBacking")
+                                .forQemu(taps, disks.qemuArguments(spec, !domain.isAdopted())),
                         directory);
             }
             return Files.notExists(directory.ticketFile());
@@ -139,7 +139,7 @@ public final class TrialStart {
             boolean interrupted = Thread.interrupted();
             directory.remove();
             Taps.delete(taps);
-            Virsh.local().destroyIfStartedByBelay(adopted.domain(), adopted.uuid());
+            Virsh.local().destroyIfStartedByBelay(adoptedDomain.domain(), adoptedDomain.uuid());
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }

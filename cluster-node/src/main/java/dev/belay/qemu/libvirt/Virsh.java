@@ -43,32 +43,32 @@ public record Virsh(AdoptedDomain.Driver driver) {
         return Files.isExecutable(QemuSettings.findProgram("", "virsh"));
     }
 
-    String driverDirectory() {
+    String driverDirectoryName() {
         return driver == AdoptedDomain.Driver.XEN ? "libxl" : "qemu";
     }
 
     /** Returns libvirt's version, or throws if libvirt or its QEMU is too old. */
-    public String checkVersion(boolean needsTpm) {
-        return checkVersion(query("version", "--daemon"), needsTpm);
+    public String requireSupportedVersion(boolean needsTpm) {
+        return requireSupportedVersion(query("version", "--daemon"), needsTpm);
     }
 
-    static String checkVersion(String output, boolean needsTpm) {
-        var daemon = DAEMON_VERSION.matcher(output);
-        if (!daemon.find() || Integer.parseInt(daemon.group(1)) < MIN_LIBVIRT_VERSION) {
+    static String requireSupportedVersion(String output, boolean needsTpm) {
+        var daemonVersion = DAEMON_VERSION.matcher(output);
+        if (!daemonVersion.find() || Integer.parseInt(daemonVersion.group(1)) < MIN_LIBVIRT_VERSION) {
             throw new HypervisorException(
                     "libvirt is too old. Upgrade it to %d.0 or later, or use belay vm import."
                             .formatted(MIN_LIBVIRT_VERSION),
                     true);
         }
-        var qemu = HYPERVISOR_VERSION.matcher(output);
+        var qemuVersion = HYPERVISOR_VERSION.matcher(output);
         if (needsTpm
-                && (!qemu.find() || Integer.parseInt(qemu.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
+                && (!qemuVersion.find() || Integer.parseInt(qemuVersion.group(1)) < MIN_QEMU_VERSION_FOR_TPM)) {
             throw new HypervisorException(
                     "Replicating a TPM requires QEMU %d.0 or later in libvirt. Upgrade QEMU, or suspend BitLocker or similar and remove the TPM."
                             .formatted(MIN_QEMU_VERSION_FOR_TPM),
                     true);
         }
-        return daemon.group().substring("daemon: ".length());
+        return daemonVersion.group().substring("daemon: ".length());
     }
 
     public DomainDefinition definition(String domain) {
@@ -86,7 +86,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
     }
 
     /** Returns the names of the domains that match a filter such as {@code --with-snapshot}. */
-    public List<String> domains(String... filter) {
+    public List<String> domainNames(String... filter) {
         return query(
                         Stream.concat(Stream.of("list", "--all", "--name"), Stream.of(filter))
                                 .toArray(String[]::new))
@@ -110,12 +110,12 @@ public record Virsh(AdoptedDomain.Driver driver) {
         if (driver == AdoptedDomain.Driver.QEMU) {
             directory.changeOwner(qemuUid());
         }
-        var pidFile = Path.of("/run/libvirt", driverDirectory(), domain + ".pid");
+        var pidFile = Path.of("/run/libvirt", driverDirectoryName(), domain + ".pid");
         run(
                 command ->
-                        StartProgress.await(
+                        LibvirtStartWaiter.await(
                                 () -> Tool.run(Duration.ofMillis(Long.MAX_VALUE), xml, command),
-                                () -> StartProgress.allocatedKiB(pidFile),
+                                () -> LibvirtStartWaiter.allocatedKiB(pidFile),
                                 CHANGE_TIMEOUT),
                 "create",
                 "--paused",
@@ -152,7 +152,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
      * the domain is shut off.
      */
     public String statusXml(String domain) {
-        return readOrEmpty(Path.of("/run/libvirt", driverDirectory(), domain + ".xml"));
+        return readOrEmpty(Path.of("/run/libvirt", driverDirectoryName(), domain + ".xml"));
     }
 
     /**
@@ -160,7 +160,7 @@ public record Virsh(AdoptedDomain.Driver driver) {
      * change when libvirt is upgraded.
      */
     String storedXml(String domain) {
-        return readOrEmpty(Path.of("/etc/libvirt", driverDirectory(), domain + ".xml"));
+        return readOrEmpty(Path.of("/etc/libvirt", driverDirectoryName(), domain + ".xml"));
     }
 
     static String readOrEmpty(Path file) {

@@ -53,8 +53,8 @@ record XmlElement(Element element) {
         var matches = Stream.of(this);
         for (var name : path.split("/", -1)) {
             matches =
-                    matches.flatMap(tag -> tag.children().stream())
-                            .filter(tag -> tag.name().equals(name));
+                    matches.flatMap(match -> match.children().stream())
+                            .filter(match -> match.name().equals(name));
         }
         return matches.toList();
     }
@@ -67,12 +67,12 @@ record XmlElement(Element element) {
      * Returns the attribute's value. All getters of this class return an empty string for a missing
      * value.
      */
-    String get(String attribute) {
-        return element.getAttribute(attribute);
+    String attribute(String name) {
+        return element.getAttribute(name);
     }
 
-    String get(String path, String attribute) {
-        return findAll(path).stream().findFirst().map(tag -> tag.get(attribute)).orElse("");
+    String attribute(String path, String name) {
+        return findAll(path).stream().findFirst().map(match -> match.attribute(name)).orElse("");
     }
 
     String text() {
@@ -83,8 +83,8 @@ record XmlElement(Element element) {
         return findAll(path).stream().findFirst().map(XmlElement::text).orElse("");
     }
 
-    XmlElement set(String attribute, String value) {
-        element.setAttribute(attribute, value);
+    XmlElement setAttribute(String name, String value) {
+        element.setAttribute(name, value);
         return this;
     }
 
@@ -92,28 +92,28 @@ record XmlElement(Element element) {
         element.setTextContent(text);
     }
 
-    XmlElement unset(String... attributes) {
-        Stream.of(attributes).forEach(element::removeAttribute);
+    XmlElement removeAttributes(String... names) {
+        Stream.of(names).forEach(element::removeAttribute);
         return this;
     }
 
-    XmlElement add(String name) {
+    XmlElement addChild(String name) {
         return new XmlElement(
                 (Element) element.appendChild(element.getOwnerDocument().createElement(name)));
     }
 
     XmlElement getOrAddChild(String name) {
-        return findAll(name).stream().findFirst().orElseGet(() -> add(name));
+        return findAll(name).stream().findFirst().orElseGet(() -> addChild(name));
     }
 
     XmlElement remove(String... paths) {
         for (var path : paths) {
-            findAll(path).forEach(tag -> tag.element.getParentNode().removeChild(tag.element));
+            findAll(path).forEach(match -> match.element.getParentNode().removeChild(match.element));
         }
         return this;
     }
 
-    String xml() {
+    String toXml() {
         try {
             var text = new StringWriter();
             var transformer = TransformerFactory.newDefaultInstance().newTransformer();

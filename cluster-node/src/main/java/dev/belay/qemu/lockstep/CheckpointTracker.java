@@ -20,7 +20,7 @@ public final class CheckpointTracker {
     private static final double JITTER_FRACTION = 0.15;
 
     /** Allows for checkpoints that are occasionally late on a busy machine. */
-    private static final long OVERDUE_NANOS = 500_000_000;
+    private static final long OVERDUE_MARGIN_NANOS = 500_000_000;
 
     private record Checkpoint(long stopNanos, long resumeNanos, boolean causedByDivergence) {
         private long pauseNanos() {
@@ -35,11 +35,11 @@ public final class CheckpointTracker {
     private long lastStopNanos = -1;
     private long lastEventNanos = System.nanoTime();
     private long currentStopNanos = -1;
-    private boolean nextIsForced;
-    private boolean causedByDivergence;
-    private long count;
+    private boolean isNextForced;
+    private boolean isCurrentDivergent;
+    private long checkpointCount;
     private long divergenceCount;
-    private long pausedNanos;
+    private long totalPausedNanos;
 
     public CheckpointTracker(Duration delay) {
         this.delayNanos = delay.toNanos();
@@ -48,16 +48,16 @@ public final class CheckpointTracker {
     /** Records a new delay. Setting the delay makes QEMU take a checkpoint immediately. */
     synchronized void onDelayChanged(Duration delay) {
         delayNanos = delay.toNanos();
-        nextIsForced = true;
+        isNextForced = true;
     }
 
     /** Marks the next checkpoint as forced by Belay, so that it does not count as a divergence. */
     synchronized void onCheckpointForced() {
-        nextIsForced = true;
+        isNextForced = true;
     }
 
     /** Records the delay that QEMU already uses, without expecting a checkpoint. */
-    synchronized void restoreDelay(Duration delay) {
+    synchronized void recordExistingDelay(Duration delay) {
         delayNanos = delay.toNanos();
     }
 
@@ -66,28 +66,28 @@ public final class CheckpointTracker {
      * by the wall clock. If that clock jumps back, checkpoints stop until it catches up, and any
      * output that is waiting for a checkpoint stays blocked.
      */
-    synchronized boolean isOverdue(long now) {
-        return currentStopNanos < 0 && now - lastEventNanos > delayNanos + OVERDUE_NANOS;
+    synchronized boolean isOverdue(long nowNanos) {
+        return currentStopNanos < 0 && nowNanos - lastEventNanos > delayNanos + OVERDUE_MARGIN_NANOS;
     }
 
-    public synchronized void onEvent(String name, long now) {
-        lastEventNanos = now;
-        if (name.equals("STOP")) {
-            causedByDivergence =
+    public synchronized void onEvent(String eventName, long nowNanos) {
+        lastEventNanos = nowNanos;
+        if (eventName.equals("STOP")) {
+            isCurrentDivergent =
                     lastStopNanos >= 0
-                            && now - lastStopNanos < minPeriodicIntervalNanos()
-                            && !nextIsForced;
-            nextIsForced = false;
-            currentStopNanos = now;
-            lastStopNanos = now;
-        } else if (name.equals("RESUME") && currentStopNanos >= 0) {
-            history.addLast(new Checkpoint(currentStopNanos, now, causedByDivergence));
+                            && nowNanos - lastStopNanos < minPeriodicIntervalNanos()
+                            && !isNextForced;
+            isNextForced = false;
+            currentStopNanos = nowNanos;
+            lastStopNanos = nowNanos;
+        } else if (eventName.equals("RESUME") && currentStopNanos >= 0) {
+            history.addLast(new Checkpoint(currentStopNanos, nowNanos, isCurrentDivergent));
             if (history.size() > HISTORY_SIZE) {
                 history.removeFirst();
             }
-            count++;
-            divergenceCount += causedByDivergence ? 1 : 0;
-            pausedNanos += now - currentStopNanos;
+            checkpointCount++;
+            divergenceCount += isCurrentDivergent ? 1 : 0;
+            totalPausedNanos += nowNanos - currentStopNanos;
             currentStopNanos = -1;
         }
     }
@@ -96,8 +96,8 @@ public final class CheckpointTracker {
         return delayNanos - Math.max(JITTER_NANOS, JITTER_FRACTION * delayNanos);
     }
 
-    public synchronized long count() {
-        return count;
+    public synchronized long checkpointCount() {
+        return checkpointCount;
     }
 
     synchronized long divergenceCount() {
@@ -105,13 +105,13 @@ public final class CheckpointTracker {
     }
 
     synchronized long pausedMillis() {
-        return pausedNanos / 1_000_000;
+        return totalPausedNanos / 1_000_000;
     }
 
     /** Summarizes the checkpoints that ended after the given time. */
-    synchronized CheckpointDelayPolicy.Sample sampleSince(long since) {
+    synchronized CheckpointDelayPolicy.Sample sampleSince(long sinceNanos) {
         var checkpoints =
-                history.stream().filter(checkpoint -> checkpoint.resumeNanos() > since).toList();
+                history.stream().filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos).toList();
         return new CheckpointDelayPolicy.Sample(
                 checkpoints.size(),
                 (int) checkpoints.stream().filter(Checkpoint::causedByDivergence).count(),
@@ -124,9 +124,9 @@ public final class CheckpointTracker {
                                 .orElse(0)));
     }
 
-    synchronized long maxPauseMillisSince(long since) {
+    synchronized long maxPauseMillisSince(long sinceNanos) {
         return history.stream()
-                        .filter(checkpoint -> checkpoint.resumeNanos() > since)
+                        .filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos)
                         .mapToLong(Checkpoint::pauseNanos)
                         .max()
                         .orElse(0)

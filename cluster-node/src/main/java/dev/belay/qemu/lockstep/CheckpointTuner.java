@@ -6,7 +6,7 @@ import dev.belay.os.Tool;
 import dev.belay.qemu.host.PairSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.replica.HypervisorException;
@@ -42,11 +42,11 @@ public final class CheckpointTuner {
     private final Object delayLock = new Object();
 
     /** QEMU's current checkpoint delay, or empty if it must be queried. */
-    private Optional<Duration> delay = Optional.empty();
+    private Optional<Duration> cachedDelay = Optional.empty();
 
     private long lastPollNanos = System.nanoTime();
-    private long lastDecisionNanos = lastPollNanos;
-    private long lastCount;
+    private long sampleStartNanos = lastPollNanos;
+    private long lastCheckpointCount;
     private OptionalLong initialBytesSent = OptionalLong.empty();
     private OptionalLong lastBytesSent = OptionalLong.empty();
     private volatile Optional<LockstepStatistics> statistics = Optional.empty();
@@ -71,46 +71,46 @@ public final class CheckpointTuner {
     public Optional<LockstepStatistics> statistics() {
         return statistics.map(snapshot ->
                 snapshot.withTotals(
-                        checkpoints.count(),
+                        checkpoints.checkpointCount(),
                         checkpoints.divergenceCount(),
                         checkpoints.pausedMillis()));
     }
 
     public void poll() {
-        if (delay.isEmpty()) {
+        if (cachedDelay.isEmpty()) {
             loadDelay();
             return;
         }
-        var currentDelay = delay.get();
-        var sample = checkpoints.sampleSince(lastDecisionNanos);
+        var currentDelay = cachedDelay.get();
+        var sample = checkpoints.sampleSince(sampleStartNanos);
         var nextDelay =
                 CheckpointDelayPolicy.nextDelay(
-                        currentDelay, sample, latencyBudget(), settings.delayBounds());
+                        currentDelay, sample, latencyBudget(), settings.checkpointDelayBounds());
         updateStatistics(nextDelay);
         if (sample.checkpoints() >= CheckpointDelayPolicy.MIN_SAMPLE_SIZE) {
-            lastDecisionNanos = System.nanoTime();
+            sampleStartNanos = System.nanoTime();
         }
         if (!nextDelay.equals(currentDelay)) {
             log.info(
                     "{}: checkpoint interval is now {} ms (was {} ms); recent pause {} ms, {} of {} checkpoints on demand, latency budget {} ms",
-                    replica.runRight(),
+                    replica.replicaId(),
                     nextDelay.toMillis(),
                     currentDelay.toMillis(),
                     sample.typicalPause().toMillis(),
-                    sample.onDemand(),
+                    sample.onDemandCheckpoints(),
                     sample.checkpoints(),
                     latencyBudget().toMillis());
             // If setting the delay fails, the next poll queries the actual value.
-            delay = Optional.empty();
+            cachedDelay = Optional.empty();
             synchronized (delayLock) {
                 checkpoints.onDelayChanged(nextDelay);
                 setDelay(qmp, nextDelay);
             }
         }
-        delay = Optional.of(nextDelay);
+        cachedDelay = Optional.of(nextDelay);
     }
 
-    public boolean isOverdue() {
+    public boolean isCheckpointOverdue() {
         return checkpoints.isOverdue(System.nanoTime());
     }
 
@@ -119,7 +119,7 @@ public final class CheckpointTuner {
      * thread.
      */
     public void forceCheckpoint() {
-        var initialCount = checkpoints.count();
+        var initialCount = checkpoints.checkpointCount();
         var startNanos = System.nanoTime();
         var shortTimeoutQmp = qmp.withTimeout(CHECKPOINT_TIMEOUT);
         synchronized (delayLock) {
@@ -128,9 +128,9 @@ public final class CheckpointTuner {
         }
         // A checkpoint that was already in progress also counts, because the guest is paused
         // throughout a checkpoint.
-        if (!Await.until(CHECKPOINT_TIMEOUT, () -> checkpoints.count() > initialCount)) {
+        if (!Await.until(CHECKPOINT_TIMEOUT, () -> checkpoints.checkpointCount() > initialCount)) {
             throw new HypervisorException(
-                    replica.runRight()
+                    replica.replicaId()
                             + " and its secondary did not complete a checkpoint within "
                             + CHECKPOINT_TIMEOUT.toMillis()
                             + " ms.",
@@ -138,7 +138,7 @@ public final class CheckpointTuner {
         }
         log.info(
                 "{} completed the requested checkpoint in {} ms",
-                replica.runRight(),
+                replica.replicaId(),
                 (System.nanoTime() - startNanos) / 1_000_000);
     }
 
@@ -160,8 +160,8 @@ public final class CheckpointTuner {
     /** Reads the delay from QEMU, because an earlier node process may have changed it. */
     private void loadDelay() {
         var currentDelay = queryDelay(qmp);
-        delay = Optional.of(currentDelay);
-        checkpoints.restoreDelay(currentDelay);
+        cachedDelay = Optional.of(currentDelay);
+        checkpoints.recordExistingDelay(currentDelay);
         updateStatistics(currentDelay);
     }
 
@@ -172,16 +172,16 @@ public final class CheckpointTuner {
     private void updateStatistics(Duration delay) {
         var sample = checkpoints.sampleSince(lastPollNanos);
         var now = System.nanoTime();
-        var count = checkpoints.count();
+        var count = checkpoints.checkpointCount();
         var bytesSent = queryBytesSent();
         if (initialBytesSent.isEmpty()) {
             initialBytesSent = bytesSent;
         }
-        var newCheckpoints = count - lastCount;
+        var newCheckpoints = count - lastCheckpointCount;
         statistics =
                 Optional.of(
                         new LockstepStatistics(
-                                replica.runRight().vm(),
+                                replica.replicaId().vm(),
                                 count,
                                 checkpoints.divergenceCount(),
                                 checkpoints.pausedMillis(),
@@ -196,7 +196,7 @@ public final class CheckpointTuner {
                                 delay.toMillis(),
                                 latencyBudget().toMillis()));
         lastPollNanos = now;
-        lastCount = count;
+        lastCheckpointCount = count;
         lastBytesSent = bytesSent;
     }
 
@@ -212,8 +212,8 @@ public final class CheckpointTuner {
      */
     private OptionalLong queryBytesSent() {
         var destination =
-                PairCommand.endpoint(
-                        pairState.address().host(), pairState.address().migrationPort());
+                PairQemuArguments.endpoint(
+                        pairState.secondaryAddress().host(), pairState.secondaryAddress().migrationPort());
         var result = Tool.run(SS_COMMAND_TIMEOUT, List.of("ss", "-tinH", "dst", destination));
         var matcher = BYTES_SENT.matcher(result.output());
         var total = OptionalLong.empty();

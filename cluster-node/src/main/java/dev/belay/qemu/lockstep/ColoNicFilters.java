@@ -3,7 +3,7 @@ package dev.belay.qemu.lockstep;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.runtime.ReplicaFiles;
@@ -34,11 +34,11 @@ public final class ColoNicFilters {
 
     /**
      * Maps each NIC to the existing filter before which the new filters are inserted. That is the
-     * TCP rewriter if this QEMU used to be a secondary, and otherwise the {@link HeldIpv6} filter.
+     * TCP rewriter if this QEMU used to be a secondary, and otherwise the {@link Ipv6HoldFilter} filter.
      * Outgoing packets pass through the filters from last to first, so they are compared after that
      * filter has processed them.
      */
-    private final Map<Integer, String> insertBeforeByNic = new HashMap<>();
+    private final Map<Integer, String> nextFilterIdByNic = new HashMap<>();
 
     public ColoNicFilters(PairQmp qmp, PairAddress peerAddress, int nicCount, ReplicaFiles files) {
         this.qmp = qmp;
@@ -49,44 +49,44 @@ public final class ColoNicFilters {
 
     /** Starts connecting to the secondary. Poll {@link #disconnectedChardevs} for completion. */
     public void connect() throws IOException {
-        for (var nic = 0; nic < nicCount; nic++) {
-            var ports = peerAddress.nics().get(nic);
+        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
+            var ports = peerAddress.nics().get(nicIndex);
             // The long delay prevents a reconnect, which would lose packets without any error.
             addChardev(
-                    "mirror0-" + nic,
+                    "mirror0-" + nicIndex,
                     clientBackend(inetAddress(ports.mirror()))
                             .put("reconnect-ms", RECONNECT_DELAY_MILLIS));
             addChardev(
-                    "compare1-" + nic,
+                    "compare1-" + nicIndex,
                     clientBackend(inetAddress(ports.compare()))
                             .put("reconnect-ms", RECONNECT_DELAY_MILLIS));
-            addLocalSocketPair("compare0-" + nic, "compare0in-" + nic, "cmp" + nic);
-            addLocalSocketPair("compareout-" + nic, "compareout0-" + nic, "out" + nic);
+            addLocalSocketPair("compare0-" + nicIndex, "compare0in-" + nicIndex, "cmp" + nicIndex);
+            addLocalSocketPair("compareout-" + nicIndex, "compareout0-" + nicIndex, "out" + nicIndex);
         }
     }
 
     /** Adds in advance the objects that do not affect traffic until {@link #activate} is called. */
     public void prepare() {
-        for (var nic = 0; nic < nicCount; nic++) {
-            if (qmp.hasObject(PairCommand.rewriterId(nic))) {
-                insertBeforeByNic.put(nic, PairCommand.rewriterId(nic));
-            } else if (qmp.hasObject(HeldIpv6.filterId(nic))) {
-                insertBeforeByNic.put(nic, HeldIpv6.filterId(nic));
+        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
+            if (qmp.hasObject(PairQemuArguments.rewriterId(nicIndex))) {
+                nextFilterIdByNic.put(nicIndex, PairQemuArguments.rewriterId(nicIndex));
+            } else if (qmp.hasObject(Ipv6HoldFilter.filterId(nicIndex))) {
+                nextFilterIdByNic.put(nicIndex, Ipv6HoldFilter.filterId(nicIndex));
             }
         }
-        runForEachNic(nic ->
+        runForEachNic(nicIndex ->
                 Stream.of(
-                        redirectorCommand(nic, "redire0-", "indev", "compareout-"),
-                        objectAddCommand("iothread", "iocmp-" + nic, QmpClient.arguments()),
-                        compareCommand(nic)));
+                        redirectorCommand(nicIndex, "redire0-", "indev", "compareout-"),
+                        objectAddCommand("iothread", "iocmp-" + nicIndex, QmpClient.arguments()),
+                        compareCommand(nicIndex)));
     }
 
     /** Activates the filters. Output is then released only if it matches the secondary's. */
     public void activate() {
-        runForEachNic(nic ->
+        runForEachNic(nicIndex ->
                 Stream.of(
-                        netFilterCommand(nic, "filter-mirror", "m0-", "tx", "outdev", "mirror0-"),
-                        redirectorCommand(nic, "redire1-", "outdev", "compare0-")));
+                        netFilterCommand(nicIndex, "filter-mirror", "m0-", "tx", "outdev", "mirror0-"),
+                        redirectorCommand(nicIndex, "redire1-", "outdev", "compare0-")));
     }
 
     private void runForEachNic(IntFunction<Stream<Command>> commandsForNic) {
@@ -97,19 +97,19 @@ public final class ColoNicFilters {
     public List<String> disconnectedChardevs() {
         var chardevs = qmp.chardevs();
         return IntStream.range(0, nicCount)
-                .mapToObj(PairCommand::peerChardevs)
+                .mapToObj(PairQemuArguments::peerChardevs)
                 .flatMap(List::stream)
                 .map(id -> chardevs.getOrDefault(id, id + " is missing"))
                 .filter(endpoint -> !endpoint.contains("<->"))
                 .toList();
     }
 
-    private void addLocalSocketPair(String server, String client, String socket)
+    private void addLocalSocketPair(String listenerId, String clientId, String socketName)
             throws IOException {
-        var path = files.filterSocket(socket);
+        var path = files.filterSocket(socketName);
         Files.deleteIfExists(path);
-        addChardev(server, backend(unixAddress(path.toString()), true).put("wait", false));
-        addChardev(client, clientBackend(unixAddress(path.toString())));
+        addChardev(listenerId, backend(unixAddress(path.toString()), true).put("wait", false));
+        addChardev(clientId, clientBackend(unixAddress(path.toString())));
     }
 
     private ObjectNode inetAddress(int port) {
@@ -130,10 +130,10 @@ public final class ColoNicFilters {
         return backend(address, false);
     }
 
-    private static ObjectNode backend(ObjectNode address, boolean server) {
+    private static ObjectNode backend(ObjectNode address, boolean isListener) {
         var data = QmpClient.arguments();
         data.set("addr", address);
-        return data.put("server", server);
+        return data.put("server", isListener);
     }
 
     private void addChardev(String id, ObjectNode data) {
@@ -142,40 +142,40 @@ public final class ColoNicFilters {
         qmp.run("chardev-add", arguments);
     }
 
-    private static Command compareCommand(int nic) {
+    private static Command compareCommand(int nicIndex) {
         return objectAddCommand(
                 "colo-compare",
-                "comp0-" + nic,
+                "comp0-" + nicIndex,
                 QmpClient.arguments()
-                        .put("primary_in", "compare0in-" + nic)
-                        .put("secondary_in", "compare1-" + nic)
-                        .put("outdev", "compareout0-" + nic)
-                        .put("iothread", "iocmp-" + nic)
+                        .put("primary_in", "compare0in-" + nicIndex)
+                        .put("secondary_in", "compare1-" + nicIndex)
+                        .put("outdev", "compareout0-" + nicIndex)
+                        .put("iothread", "iocmp-" + nicIndex)
                         .put("vnet_hdr_support", true));
     }
 
     private Command redirectorCommand(
-            int nic, String idPrefix, String direction, String chardevPrefix) {
-        return netFilterCommand(nic, "filter-redirector", idPrefix, "rx", direction, chardevPrefix);
+            int nicIndex, String idPrefix, String chardevProperty, String chardevPrefix) {
+        return netFilterCommand(nicIndex, "filter-redirector", idPrefix, "rx", chardevProperty, chardevPrefix);
     }
 
     private Command netFilterCommand(
-            int nic,
+            int nicIndex,
             String type,
             String idPrefix,
             String queue,
-            String direction,
+            String chardevProperty,
             String chardevPrefix) {
         var arguments =
                 QmpClient.arguments()
-                        .put("netdev", "hn" + nic)
+                        .put("netdev", "hn" + nicIndex)
                         .put("queue", queue)
-                        .put(direction, chardevPrefix + nic)
+                        .put(chardevProperty, chardevPrefix + nicIndex)
                         .put("vnet_hdr_support", true);
-        if (insertBeforeByNic.containsKey(nic)) {
-            arguments.put("insert", "before").put("position", "id=" + insertBeforeByNic.get(nic));
+        if (nextFilterIdByNic.containsKey(nicIndex)) {
+            arguments.put("insert", "before").put("position", "id=" + nextFilterIdByNic.get(nicIndex));
         }
-        return objectAddCommand(type, idPrefix + nic, arguments);
+        return objectAddCommand(type, idPrefix + nicIndex, arguments);
     }
 
     private static Command objectAddCommand(String type, String id, ObjectNode arguments) {

@@ -6,7 +6,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -35,28 +35,28 @@ public final class ColoSecondary {
         qmp.setMigrationCapabilities(true, "x-colo", "return-path");
         qmp.run(
                 "migrate-incoming",
-                QmpClient.arguments().put("uri", PairCommand.migrationUri(host, 0)));
+                QmpClient.arguments().put("uri", PairQemuArguments.migrationUri(host, 0)));
         var migrationPort = qmp.run("query-migrate").path("socket-address").path(0).path("port");
         var nbdPort = startNbdServer(qmp, host);
         var chardevs = qmp.chardevs();
-        var ports = new ArrayList<PairAddress.NicPorts>();
-        for (var nic = 0; nic < nicCount; nic++) {
-            var ids = PairCommand.secondaryChardevs(nic);
-            ports.add(
+        var nicPorts = new ArrayList<PairAddress.NicPorts>();
+        for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
+            var chardevIds = PairQemuArguments.secondaryChardevs(nicIndex);
+            nicPorts.add(
                     new PairAddress.NicPorts(
-                            parsePort(chardevs.getOrDefault(ids.get(0), "")),
-                            parsePort(chardevs.getOrDefault(ids.get(1), ""))));
+                            parsePort(chardevs.getOrDefault(chardevIds.get(0), "")),
+                            parsePort(chardevs.getOrDefault(chardevIds.get(1), ""))));
         }
-        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, ports);
+        return new PairAddress(host, Integer.parseInt(migrationPort.asText()), nbdPort, nicPorts);
     }
 
     /** Parses the port from a string such as {@code disconnected:tcp:127.0.0.1:4711,server=on}. */
-    public static int parsePort(String chardev) {
-        var address = chardev.split(",", 2)[0];
+    public static int parsePort(String chardevFilename) {
+        var address = chardevFilename.split(",", 2)[0];
         var digits = address.substring(address.lastIndexOf(':') + 1);
         if (!digits.matches("\\d{1,5}")) {
             throw new HypervisorException(
-                    "Cannot parse the NIC filter's port from QEMU's reply '" + chardev + "'.",
+                    "Cannot parse the NIC filter's port from QEMU's reply '" + chardevFilename + "'.",
                     true);
         }
         return Integer.parseInt(digits);
@@ -76,9 +76,9 @@ public final class ColoSecondary {
                             "block-export-add",
                             QmpClient.arguments()
                                     .put("type", "nbd")
-                                    .put("id", PairCommand.secondaryExportName(diskIndex))
-                                    .put("node-name", PairCommand.parentNodeName(diskIndex))
-                                    .put("name", PairCommand.secondaryExportName(diskIndex))
+                                    .put("id", PairQemuArguments.secondaryExportName(diskIndex))
+                                    .put("node-name", PairQemuArguments.parentNodeName(diskIndex))
+                                    .put("name", PairQemuArguments.secondaryExportName(diskIndex))
                                     .put("writable", true));
                 }
                 return port;
@@ -86,7 +86,7 @@ public final class ColoSecondary {
                 if (attempt == MAX_PORT_ATTEMPTS || e.kind() != QmpException.Kind.REFUSED) {
                     throw new HypervisorException(
                             "The secondary of "
-                                    + replica.runRight().vm()
+                                    + replica.replicaId().vm()
                                     + " cannot listen on "
                                     + host
                                     + ": "
@@ -98,13 +98,13 @@ public final class ColoSecondary {
     }
 
     private static ObjectNode nbdServerArguments(String host, int port) {
-        var server = QmpClient.arguments();
-        server.putObject("addr")
+        var arguments = QmpClient.arguments();
+        arguments.putObject("addr")
                 .put("type", "inet")
                 .putObject("data")
                 .put("host", host)
                 .put("port", Integer.toString(port));
-        return server;
+        return arguments;
     }
 
     private static int findFreePort(String host) {

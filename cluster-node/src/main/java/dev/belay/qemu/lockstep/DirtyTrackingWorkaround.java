@@ -32,7 +32,7 @@ public final class DirtyTrackingWorkaround {
     private static final int PCI_CONFIG_ADDRESS = 0xcf8;
 
     private static final int PCI_CONFIG_DATA = 0xcfc;
-    private static final long HOST_BRIDGE = 0x8000_0000L;
+    private static final long HOST_BRIDGE_ADDRESS = 0x8000_0000L;
 
     /**
      * Maps the PCI ID of each QEMU chipset to the host bridge register that controls a BIOS window.
@@ -70,13 +70,13 @@ public final class DirtyTrackingWorkaround {
         // Preserve the guest's register selection, because the guest may have been paused between
         // selecting a register and accessing it.
         var savedAddress =
-                parseNumber(runMonitorCommands(portReadCommand('w', PCI_CONFIG_ADDRESS)));
+                parsePortValue(runMonitorCommands(portReadCommand('w', PCI_CONFIG_ADDRESS)));
         try {
             var register =
                     BIOS_WINDOW_REGISTERS.get(
-                            parseNumber(
+                            parsePortValue(
                                     runMonitorCommands(
-                                            portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE),
+                                            portWriteCommand('w', PCI_CONFIG_ADDRESS, HOST_BRIDGE_ADDRESS),
                                             portReadCommand('w', PCI_CONFIG_DATA))));
             if (register == null) {
                 log.warn(
@@ -85,10 +85,10 @@ public final class DirtyTrackingWorkaround {
             }
             var port = PCI_CONFIG_DATA + (register & 3);
             var savedMapping =
-                    parseNumber(
+                    parsePortValue(
                             runMonitorCommands(
                                     portWriteCommand(
-                                            'w', PCI_CONFIG_ADDRESS, HOST_BRIDGE | (register & ~3)),
+                                            'w', PCI_CONFIG_ADDRESS, HOST_BRIDGE_ADDRESS | (register & ~3)),
                                     portReadCommand('b', port)));
             runMonitorCommands(
                     portWriteCommand('b', port, savedMapping ^ READ_ENABLE_BITS),
@@ -106,7 +106,7 @@ public final class DirtyTrackingWorkaround {
         return "o /%s %#x %#x".formatted(size, port, value);
     }
 
-    private static long parseNumber(String reply) {
+    private static long parsePortValue(String reply) {
         try {
             return Long.decode(reply.substring(reply.indexOf('=') + 1).strip());
         } catch (NumberFormatException e) {

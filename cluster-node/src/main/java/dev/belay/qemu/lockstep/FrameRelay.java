@@ -46,7 +46,7 @@ final class FrameRelay {
     private static final Duration TICKET_INTERVAL = Duration.ofMillis(10);
 
     private static final Duration IDLE_POLL_INTERVAL = Duration.ofMillis(100);
-    private static final Duration PROBE_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration HEADER_SIZE_PROBE_INTERVAL = Duration.ofSeconds(1);
 
     private final Replica replica;
     private final KernelSocket tap;
@@ -63,27 +63,27 @@ final class FrameRelay {
         this.qemu = qemu;
     }
 
-    static FrameRelay start(Replica replica, String device, Path redirector) throws IOException {
+    static FrameRelay start(Replica replica, String device, Path redirectorSocket) throws IOException {
         var tap = KernelSocket.open(AF_PACKET, 0);
         try {
-            tap.attachFilter(HeldFrames.FILTER.stream().mapToLong(Long::longValue).toArray());
+            tap.attachFilter(HeldFrames.SOCKET_FILTER.stream().mapToLong(Long::longValue).toArray());
             tap.setOption(SOL_PACKET, PACKET_VNET_HDR, intOption(1));
             tap.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, intOption(1));
             // This socket also receives the frames that are passed back to QEMU. They must not fill
             // the buffer, or a ticket could be lost.
-            tap.setOption(SOL_SOCKET, SO_RCVBUFFORCE, intOption(2 * HeldFrames.MAX_BYTES));
+            tap.setOption(SOL_SOCKET, SO_RCVBUFFORCE, intOption(2 * HeldFrames.MAX_QUEUED_BYTES));
             tap.bind(
                     ByteBuffer.allocate(20)
                             .order(ByteOrder.nativeOrder())
                             .putShort((short) AF_PACKET)
                             .putShort(ALL_PROTOCOLS)
-                            .putInt(Taps.index(device))
+                            .putInt(Taps.deviceIndex(device))
                             .rewind());
             var relay =
                     new FrameRelay(
                             replica,
                             tap,
-                            SocketChannel.open(UnixDomainSocketAddress.of(redirector)));
+                            SocketChannel.open(UnixDomainSocketAddress.of(redirectorSocket)));
             // A virtual thread would pin its carrier in the native call.
             Threads.daemon("ipv6-" + device).start(relay::run);
             return relay;
@@ -102,7 +102,7 @@ final class FrameRelay {
         finishing = true;
         try {
             if (!drained.await(1, TimeUnit.SECONDS)) {
-                log.warn("{}: held IPv6 packets were dropped", replica.runRight());
+                log.warn("{}: held IPv6 packets were dropped", replica.replicaId());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -117,14 +117,14 @@ final class FrameRelay {
                     relayOnce();
                 }
                 if (finishing) {
-                    send(frames.release(Long.MAX_VALUE));
+                    sendToQemu(frames.releaseUpTo(Long.MAX_VALUE));
                 }
             } finally {
                 drained.countDown();
             }
         } catch (IOException e) {
             if (replica.isRunning() && !finishing) {
-                log.warn("{}: IPv6 is blocked until lockstep is restarted", replica.runRight(), e);
+                log.warn("{}: IPv6 is blocked until lockstep is restarted", replica.replicaId(), e);
             }
         }
     }
@@ -139,19 +139,19 @@ final class FrameRelay {
             // not support.
             packet = new byte[0];
         }
-        send(frames.accept(packet));
+        sendToQemu(frames.onTapPacket(packet));
         long now = System.nanoTime();
         if (!frames.isEmpty() && now - nextProbeNanos >= 0) {
-            nextProbeNanos = now + PROBE_INTERVAL.toNanos();
-            send(List.of(HeldFrames.probe()));
+            nextProbeNanos = now + HEADER_SIZE_PROBE_INTERVAL.toNanos();
+            sendToQemu(List.of(HeldFrames.headerSizeProbe()));
         }
         if (frames.needsTicket() && now - nextTicketNanos >= 0) {
             nextTicketNanos = now + TICKET_INTERVAL.toNanos();
-            send(List.of(frames.ticket()));
+            sendToQemu(List.of(frames.createTicket()));
         }
     }
 
-    private void send(List<ByteBuffer> messages) throws IOException {
+    private void sendToQemu(List<ByteBuffer> messages) throws IOException {
         for (var message : messages) {
             while (message.hasRemaining()) {
                 qemu.write(message);

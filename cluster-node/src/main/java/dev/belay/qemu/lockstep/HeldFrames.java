@@ -22,7 +22,7 @@ import java.util.List;
  * tap, and its output goes to a QEMU filter-redirector.
  */
 final class HeldFrames {
-    static final int MAX_BYTES = 4 << 20;
+    static final int MAX_QUEUED_BYTES = 4 << 20;
 
     /**
      * The length of the virtio header that a packet socket adds to keep offloaded segments intact.
@@ -33,7 +33,7 @@ final class HeldFrames {
      * A classic BPF program that accepts IPv6, probes (EtherType 0) and tickets (source 03:00:…).
      * It rejects VLAN-tagged frames, because the socket would strip their tag.
      */
-    static final List<Long> FILTER =
+    static final List<Long> SOCKET_FILTER =
             List.of(
                     bpf(0x20, 0, 0, 0xfffff030L),
                     bpf(0x15, 0, 6, 0),
@@ -61,7 +61,7 @@ final class HeldFrames {
     private static final int NEXT_HEADER_OFFSET = 20;
     private static final int ICMP_TYPE_OFFSET = 54;
     private static final int PROBE_LENGTH = 96;
-    private static final int MAX_HEADER_BYTES = 32;
+    private static final int MAX_QEMU_HEADER_BYTES = 32;
 
     /** The extra heap used per frame, which matters during a flood of tiny frames. */
     private static final int FRAME_OVERHEAD_BYTES = 128;
@@ -95,18 +95,18 @@ final class HeldFrames {
      * Returns an all-zero message. The tap strips QEMU's header from it, so the received length
      * reveals the header length.
      */
-    static ByteBuffer probe() {
-        return message(0, PROBE_LENGTH).rewind();
+    static ByteBuffer headerSizeProbe() {
+        return allocateMessage(0, PROBE_LENGTH).rewind();
     }
 
     /** Processes a packet from the tap, and returns any released frames as messages for QEMU. */
-    List<ByteBuffer> accept(byte[] packet) {
+    List<ByteBuffer> onTapPacket(byte[] packet) {
         var frame =
                 ByteBuffer.wrap(packet)
                         .position(Math.min(SOCKET_HEADER_BYTES, packet.length))
                         .slice();
         if (isTicket(packet, frame)) {
-            return release(frame.getLong(TICKET_HEADER.length + Long.BYTES));
+            return releaseUpTo(frame.getLong(TICKET_HEADER.length + Long.BYTES));
         }
         if (frame.limit() < ICMP_TYPE_OFFSET) {
             return List.of();
@@ -114,7 +114,7 @@ final class HeldFrames {
         int strippedBytes = PROBE_LENGTH - frame.limit();
         if (frame.getShort(ETHERTYPE_OFFSET) == 0
                 && strippedBytes >= 0
-                && strippedBytes <= MAX_HEADER_BYTES) {
+                && strippedBytes <= MAX_QEMU_HEADER_BYTES) {
             if (strippedBytes != qemuHeaderBytes
                     && (strippedBytes == 0 || strippedBytes >= SOCKET_HEADER_BYTES)) {
                 qemuHeaderBytes = strippedBytes;
@@ -122,8 +122,8 @@ final class HeldFrames {
                 // needed.
                 lastTicketedNumber = 0;
             }
-        } else if (mustWait(frame)
-                && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_BYTES) {
+        } else if (mustHold(frame)
+                && queuedBytes + packet.length + FRAME_OVERHEAD_BYTES <= MAX_QUEUED_BYTES) {
             queuedBytes += packet.length + FRAME_OVERHEAD_BYTES;
             queue.add(new QueuedFrame(++lastFrameNumber, ByteBuffer.wrap(packet)));
         }
@@ -142,7 +142,7 @@ final class HeldFrames {
                 && frame.getLong(TICKET_HEADER.length) == sessionId;
     }
 
-    private static boolean mustWait(ByteBuffer frame) {
+    private static boolean mustHold(ByteBuffer frame) {
         boolean isNeighborDiscovery =
                 frame.get(NEXT_HEADER_OFFSET) == 58
                         && frame.limit() > ICMP_TYPE_OFFSET
@@ -162,9 +162,9 @@ final class HeldFrames {
     }
 
     /** Returns a ticket for all frames so far. Call only if {@link #needsTicket}. */
-    ByteBuffer ticket() {
+    ByteBuffer createTicket() {
         lastTicketedNumber = lastFrameNumber;
-        return message(qemuHeaderBytes, TICKET_HEADER.length + 2 * Long.BYTES)
+        return allocateMessage(qemuHeaderBytes, TICKET_HEADER.length + 2 * Long.BYTES)
                 .put(TICKET_HEADER)
                 .putLong(sessionId)
                 .putLong(lastFrameNumber)
@@ -175,13 +175,13 @@ final class HeldFrames {
      * Removes and returns the frames up to this number. Each frame is marked so that the packet
      * filter lets it pass.
      */
-    List<ByteBuffer> release(long maxNumber) {
+    List<ByteBuffer> releaseUpTo(long maxNumber) {
         var messages = new ArrayList<ByteBuffer>();
         while (qemuHeaderBytes >= 0 && !queue.isEmpty() && queue.getFirst().number() <= maxNumber) {
             var packet = queue.removeFirst().packet();
             queuedBytes -= packet.limit() + FRAME_OVERHEAD_BYTES;
             int length = packet.limit() - SOCKET_HEADER_BYTES;
-            var message = message(qemuHeaderBytes, length);
+            var message = allocateMessage(qemuHeaderBytes, length);
             int frameOffset = message.position();
             message.put(
                             frameOffset - qemuHeaderBytes,
@@ -198,7 +198,7 @@ final class HeldFrames {
     }
 
     /** Returns a message in the redirector's format, positioned at its frame. */
-    private static ByteBuffer message(int qemuHeaderBytes, int frameBytes) {
+    private static ByteBuffer allocateMessage(int qemuHeaderBytes, int frameBytes) {
         return ByteBuffer.allocate(2 * Integer.BYTES + qemuHeaderBytes + frameBytes)
                 .putInt(qemuHeaderBytes + frameBytes)
                 .putInt(qemuHeaderBytes)

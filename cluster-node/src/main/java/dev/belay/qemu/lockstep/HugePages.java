@@ -85,15 +85,15 @@ public final class HugePages {
      * Starts the conversion on a new thread. Call this when QEMU starts receiving the guest's
      * memory.
      *
-     * @param memoryMib the guest's memory size
+     * @param guestMemoryMiB the guest's memory size
      */
-    public static void collapse(ProcessId qemu, int memoryMib, BooleanSupplier shouldStop) {
+    public static void collapseAsync(ProcessId qemu, int guestMemoryMiB, BooleanSupplier shouldStop) {
         Threads.daemon("huge-pages-" + qemu.pid())
-                .start(() -> collapse(qemu.pid(), memoryMib * MIB, shouldStop));
+                .start(() -> collapse(qemu.pid(), guestMemoryMiB * MIB, shouldStop));
     }
 
     private static void collapse(long pid, long minBytes, BooleanSupplier shouldStop) {
-        var proc = Path.of("/proc", Long.toString(pid));
+        var procDirectory = Path.of("/proc", Long.toString(pid));
         try {
             if (Files.readString(THP_SETTING).contains("[always]")) {
                 return;
@@ -107,18 +107,18 @@ public final class HugePages {
                 pendingChunks =
                         splitIntoChunks(
                                 findSmallPageRanges(
-                                        Files.readAllLines(proc.resolve("smaps")), minBytes));
+                                        Files.readAllLines(procDirectory.resolve("smaps")), minBytes));
             }
-            collapseChunks(pid, proc.resolve("mem"), pendingChunks, shouldStop);
+            collapseChunks(pid, procDirectory.resolve("mem"), pendingChunks, shouldStop);
         } catch (IOException e) {
             log.debug("Could not convert the memory of process {} to huge pages", pid, e);
         }
     }
 
     private static void collapseChunks(
-            long pid, Path memory, List<Range> chunks, BooleanSupplier shouldStop)
+            long pid, Path memoryFile, List<Range> chunks, BooleanSupplier shouldStop)
             throws IOException {
-        try (var memoryChannel = FileChannel.open(memory)) {
+        try (var memoryChannel = FileChannel.open(memoryFile)) {
             long pidfd = syscall(PIDFD_OPEN, pid, 0, 0, 0, 0);
             try {
                 var pendingChunks = chunks;
@@ -131,7 +131,7 @@ public final class HugePages {
                             return;
                         }
                         touch(memoryChannel, chunk);
-                        if (collapse(pidfd, chunk.from(), chunk.to() - chunk.from()) < 0) {
+                        if (collapseRange(pidfd, chunk.from(), chunk.to() - chunk.from()) < 0) {
                             failedChunks.add(chunk);
                         }
                     }
@@ -202,12 +202,12 @@ public final class HugePages {
                 : Optional.empty();
     }
 
-    private static long collapse(long pidfd, long address, long length) throws Throwable {
+    private static long collapseRange(long pidfd, long address, long length) throws Throwable {
         try (var arena = Arena.ofConfined()) {
-            var range = arena.allocate(ValueLayout.JAVA_LONG, 2);
-            range.setAtIndex(ValueLayout.JAVA_LONG, 0, address);
-            range.setAtIndex(ValueLayout.JAVA_LONG, 1, length);
-            return syscall(PROCESS_MADVISE, pidfd, range.address(), 1, MADV_COLLAPSE, 0);
+            var iovec = arena.allocate(ValueLayout.JAVA_LONG, 2);
+            iovec.setAtIndex(ValueLayout.JAVA_LONG, 0, address);
+            iovec.setAtIndex(ValueLayout.JAVA_LONG, 1, length);
+            return syscall(PROCESS_MADVISE, pidfd, iovec.address(), 1, MADV_COLLAPSE, 0);
         }
     }
 

@@ -38,7 +38,7 @@ public final class RewriterFlusher {
                                     + "0009000900000000000000005010000000000000");
 
     /** Shared by all taps for the life of the process, because closing a packet socket is slow. */
-    private static final Optional<KernelSocket> SOCKET = open();
+    private static final Optional<KernelSocket> SOCKET = openPacketSocket();
 
     private final List<String> taps;
 
@@ -46,7 +46,7 @@ public final class RewriterFlusher {
         this.taps = taps;
     }
 
-    private static Optional<KernelSocket> open() {
+    private static Optional<KernelSocket> openPacketSocket() {
         try {
             // With protocol 0, the socket receives nothing.
             return Optional.of(KernelSocket.open(AF_PACKET, 0));
@@ -66,7 +66,7 @@ public final class RewriterFlusher {
         SOCKET.ifPresent(socket -> {
             for (var tap : taps) {
                 try {
-                    socket.send(ByteBuffer.wrap(DUMMY_SEGMENT), MSG_DONTWAIT, address(tap));
+                    socket.send(ByteBuffer.wrap(DUMMY_SEGMENT), MSG_DONTWAIT, socketAddress(tap));
                 } catch (IOException e) {
                     log.debug("Could not send the wake-up frame to {}", tap, e);
                 }
@@ -74,12 +74,12 @@ public final class RewriterFlusher {
         });
     }
 
-    private static ByteBuffer address(String tap) throws IOException {
+    private static ByteBuffer socketAddress(String tap) throws IOException {
         return ByteBuffer.allocate(ADDRESS_BYTES)
                 .order(ByteOrder.nativeOrder())
                 .putShort((short) AF_PACKET)
                 .putShort((short) 0)
-                .putInt(Taps.index(tap))
+                .putInt(Taps.deviceIndex(tap))
                 .rewind();
     }
 }

@@ -21,14 +21,14 @@ final class FlashWriteDetector {
 
     FlashWriteDetector(PairQmp qmp, VmSpec spec) {
         this.qmp = qmp;
-        this.flashNode = spec.flashDiskIndex().map(QemuCommand::topNodeName);
+        this.flashNode = spec.uefiVariablesDiskIndex().map(QemuCommand::topNodeName);
     }
 
     /**
      * Starts tracking, clearing any bitmap left by an aborted migration. Call this before the first
      * page is sent.
      */
-    void start() {
+    void startTracking() {
         flashNode.ifPresent(flash -> {
             qmp.addBitmap(flash, BITMAP);
             qmp.run("block-dirty-bitmap-clear", PairQmp.bitmapRef(flash, BITMAP));

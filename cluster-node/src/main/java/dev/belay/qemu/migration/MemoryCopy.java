@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.PairAddress;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.replica.HypervisorException;
@@ -26,17 +26,17 @@ public final class MemoryCopy {
 
     private final PairQmp qmp;
     private final PairAddress peerAddress;
-    private final String extraCapability;
+    private final String extraMigrationCapability;
 
     /**
      * Creates a copy operation.
      *
-     * @param extraCapability an additional QEMU migration capability to enable
+     * @param extraMigrationCapability an additional QEMU migration capability to enable
      */
-    public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraCapability) {
+    public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraMigrationCapability) {
         this.qmp = qmp;
         this.peerAddress = peerAddress;
-        this.extraCapability = extraCapability;
+        this.extraMigrationCapability = extraMigrationCapability;
     }
 
     /**
@@ -45,9 +45,9 @@ public final class MemoryCopy {
      * @param parameters additional migration parameters
      * @param checkAborted throws to abort the copy
      */
-    public void run(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
+    public void copyUntilSwitchover(ObjectNode parameters, SyncProgressTracker progress, Runnable checkAborted) {
         qmp.setMigrationCapabilities(
-                true, "return-path", "pause-before-switchover", extraCapability);
+                true, "return-path", "pause-before-switchover", extraMigrationCapability);
         qmp.run(
                 "migrate-set-parameters",
                 parameters.put("max-bandwidth", 0).put("downtime-limit", downtimeLimitMillis(0)));
@@ -56,7 +56,7 @@ public final class MemoryCopy {
                 QmpClient.arguments()
                         .put(
                                 "uri",
-                                PairCommand.migrationUri(
+                                PairQemuArguments.migrationUri(
                                         peerAddress.host(), peerAddress.migrationPort())));
         var passes = 1;
         while (true) {
@@ -105,7 +105,7 @@ public final class MemoryCopy {
      *
      * @return false on timeout
      */
-    public boolean finish(String expectedStatus, Duration timeout, Runnable checkAborted) {
+    public boolean completeSwitchover(String expectedStatus, Duration timeout, Runnable checkAborted) {
         qmp.run("migrate-continue", QmpClient.arguments().put("state", "pre-switchover"));
         return Await.until(
                 timeout,

@@ -12,7 +12,7 @@ public final class MigrationCanceler {
     private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
     /** The statuses in which there is nothing to cancel. */
-    private static final Set<String> SETTLED_STATUSES =
+    private static final Set<String> FINAL_STATUSES =
             Set.of("none", "failed", "cancelled", "completed", "colo");
 
     private MigrationCanceler() {}
@@ -22,21 +22,21 @@ public final class MigrationCanceler {
      * status.
      */
     public static String cancelAndWait(PairQmp qmp) {
-        var settled =
+        var hasEnded =
                 Await.until(
                         TIMEOUT,
                         () -> {
                             var status = qmp.migrationStatus();
-                            if (!SETTLED_STATUSES.contains(status)
+                            if (!FINAL_STATUSES.contains(status)
                                     && !status.equals("cancelling")) {
                                 qmp.tryRun(
                                         "migrate_cancel",
                                         QmpClient.arguments(),
                                         PairQmp.DEFAULT_TIMEOUT);
                             }
-                            return SETTLED_STATUSES.contains(status);
+                            return FINAL_STATUSES.contains(status);
                         });
-        if (!settled) {
+        if (!hasEnded) {
             throw new HypervisorException(
                     "QEMU's migration is stuck in state '" + qmp.migrationStatus() + "'", true);
         }

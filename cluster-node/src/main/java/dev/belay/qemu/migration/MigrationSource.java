@@ -9,7 +9,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.SyncContext;
@@ -30,16 +30,16 @@ public final class MigrationSource {
      * Throws if the node that coordinates the VM is unreachable. That node decides which side
      * resumes, so completing the migration without it would leave the guest paused.
      */
-    private final Runnable checkCoordinatorContact;
+    private final Runnable throwIfCoordinatorUnreachable;
 
     private final QemuSettings settings;
     private final PairQmp qmp;
     private final PairState state;
-    private final Runnable checkAborted;
+    private final Runnable throwIfAborted;
     private final SyncContext context;
     private final long memoryBytes;
     private final DiskSyncJobs diskSync;
-    private final FlashWriteDetector flashDetector;
+    private final FlashWriteDetector flashWriteDetector;
     private final boolean isLibvirtVm;
 
     public MigrationSource(
@@ -47,25 +47,25 @@ public final class MigrationSource {
             Replica replica,
             PairQmp qmp,
             PairState state,
-            Runnable checkAborted,
-            Runnable checkCoordinatorContact,
+            Runnable throwIfAborted,
+            Runnable throwIfCoordinatorUnreachable,
             SyncContext context) {
-        this.checkCoordinatorContact = checkCoordinatorContact;
+        this.throwIfCoordinatorUnreachable = throwIfCoordinatorUnreachable;
         this.settings = settings;
         this.qmp = qmp;
         this.state = state;
-        this.checkAborted = checkAborted;
+        this.throwIfAborted = throwIfAborted;
         this.context = context;
         var manifest = replica.manifest();
         this.memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
         this.isLibvirtVm = manifest.spec().adopted().isPresent();
-        this.flashDetector = new FlashWriteDetector(qmp, manifest.spec());
+        this.flashWriteDetector = new FlashWriteDetector(qmp, manifest.spec());
         var targetEpoch = state.peer().epoch();
         // In the BORROWING stage, the guest already runs on the target's disks.
         disksToCopy =
                 state.stage() == PairState.Stage.BORROWING
                         ? List.of()
-                        : DiskFiles.copiedOnMigrationIndexes(manifest.spec());
+                        : DiskFiles.indexesCopiedOnMigration(manifest.spec());
         diskSync =
                 new DiskSyncJobs(
                         settings,
@@ -73,50 +73,50 @@ public final class MigrationSource {
                         qmp,
                         targetEpoch,
                         disksToCopy,
-                        diskIndex -> PairCommand.remoteNodeName(diskIndex, targetEpoch),
+                        diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, targetEpoch),
                         (diskIndex, node) ->
-                                PairCommand.mirrorNode(
-                                        node, manifest, diskIndex, targetEpoch, state.address()));
+                                PairQemuArguments.mirrorNode(
+                                        node, manifest, diskIndex, targetEpoch, state.secondaryAddress()));
     }
 
     public List<Timing> run() {
-        var laps = new LapTimer();
+        var timer = new LapTimer();
         if (!disksToCopy.isEmpty()) {
             var progress = progressBetween(0, 50);
-            diskSync.start(state.address(), progress, checkAborted);
-            laps.lap(diskSync.awaitReady(progress, checkAborted));
+            diskSync.start(state.secondaryAddress(), progress, throwIfAborted);
+            timer.lap(diskSync.awaitReady(progress, throwIfAborted));
         }
         if (isLibvirtVm) {
-            new ResumeGuard(qmp).add();
+            new ResumeGuard(qmp).install();
         }
-        flashDetector.start();
+        flashWriteDetector.startTracking();
         // Without auto-converge, a guest that dirties memory faster than it is sent would never
         // migrate.
-        var memoryCopy = new MemoryCopy(qmp, state.address(), "auto-converge");
-        memoryCopy.run(
+        var memoryCopy = new MemoryCopy(qmp, state.secondaryAddress(), "auto-converge");
+        memoryCopy.copyUntilSwitchover(
                 QmpClient.arguments(),
                 disksToCopy.isEmpty() ? progressBetween(0, 100) : progressBetween(50, 100),
-                this::checkHealthy);
-        laps.lap("copied the memory");
-        flashDetector.throwIfWritten();
-        checkCoordinatorContact.run();
+                this::throwIfAbortedOrDiskSyncFailed);
+        timer.lap("copied the memory");
+        flashWriteDetector.throwIfWritten();
+        throwIfCoordinatorUnreachable.run();
         diskSync.finish();
-        if (!memoryCopy.finish("completed", settings.pairs().joinTimeout(), checkAborted)) {
+        if (!memoryCopy.completeSwitchover("completed", settings.pairs().finalPauseTimeout(), throwIfAborted)) {
             throw new HypervisorException(
                     "the transfer to the other server did not finish within "
-                            + settings.pairs().joinTimeout().toMillis()
+                            + settings.pairs().finalPauseTimeout().toMillis()
                             + " ms; QEMU reports '"
                             + qmp.migrationStatus()
                             + "'",
                     true);
         }
-        laps.lap("paused the guest and sent the remaining state");
-        return laps.timings();
+        timer.lap("paused the guest and sent the remaining state");
+        return timer.timings();
     }
 
-    private void checkHealthy() {
-        checkAborted.run();
-        diskSync.check();
+    private void throwIfAbortedOrDiskSyncFailed() {
+        throwIfAborted.run();
+        diskSync.checkStatus();
     }
 
     /** Returns a tracker for a phase that covers the given range of the overall progress. */

@@ -10,7 +10,7 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.Takeover;
 import dev.belay.replica.HypervisorException;
@@ -43,12 +43,12 @@ public final class MigrationTarget {
     public PairAddress listen() {
         var host = settings.nbdAddress();
         if (replica.spec().adopted().isPresent()) {
-            new ResumeGuard(qmp).addToTarget();
+            new ResumeGuard(qmp).installOnTarget();
         }
         qmp.setMigrationCapabilities(true, "return-path");
         qmp.run(
                 "migrate-incoming",
-                QmpClient.arguments().put("uri", PairCommand.migrationUri(host, 0)));
+                QmpClient.arguments().put("uri", PairQemuArguments.migrationUri(host, 0)));
         var port = qmp.run("query-migrate").path("socket-address").path(0).path("port");
         return PairAddress.forMigration(
                 host, Integer.parseInt(port.asText()), replica.manifest().nbdPort());
@@ -60,49 +60,49 @@ public final class MigrationTarget {
      *
      * @param unblockOutput unblocks the guest's network output
      */
-    public List<Timing> finish(Await.Step unblockOutput) throws IOException {
-        var laps = new LapTimer();
-        if (!hasArrived()) {
+    public List<Timing> resumeGuest(Await.Step unblockOutput) throws IOException {
+        var timer = new LapTimer();
+        if (!hasReceivedGuest()) {
             throw new HypervisorException(
-                    replica.runRight()
+                    replica.replicaId()
                             + " cannot resume because the migration is incomplete; QEMU reports '"
                             + qmp.migrationStatus()
                             + "' and '"
-                            + qmp.status()
+                            + qmp.runState()
                             + "'.",
                     true);
         }
         openSharedDisks();
-        laps.lap("opened the shared disks");
-        new DiskFiles(settings).markInUse(replica.runRight());
+        timer.lap("opened the shared disks");
+        new DiskFiles(settings).markInUse(replica.replicaId());
         replica.attachTapsToBridges();
         unblockOutput.run();
         if (replica.spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromTarget();
         }
         qmp.run("cont");
-        laps.lap("unblocked network output and resumed the guest");
-        Takeover.announce(qmp, replica.spec().nics().size());
+        timer.lap("unblocked network output and resumed the guest");
+        Takeover.announceGuest(qmp, replica.spec().nics().size());
         qmp.setMigrationCapabilities(false, "return-path");
-        return laps.timings();
+        return timer.timings();
     }
 
     /**
      * Waits briefly, and returns whether the entire guest has arrived. The guest may be paused or
      * already running.
      */
-    public boolean hasArrived() {
-        return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.status().equals("inmigrate"));
+    public boolean hasReceivedGuest() {
+        return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.runState().equals("inmigrate"));
     }
 
     private void openSharedDisks() {
         var spec = replica.spec();
-        var epoch = replica.runRight().epoch();
-        var nodes = qmp.nodes().keySet();
+        var epoch = replica.replicaId().epoch();
+        var blockNodeNames = qmp.blockNodes().keySet();
         var placeholderDisks =
-                DiskFiles.openedAfterMigrationIndexes(spec).stream()
+                DiskFiles.indexesOpenedAfterMigration(spec).stream()
                         .filter(diskIndex ->
-                                nodes.contains(PairCommand.placeholderNodeName(diskIndex, epoch)))
+                                blockNodeNames.contains(PairQemuArguments.placeholderNodeName(diskIndex, epoch)))
                         .toList();
         if (placeholderDisks.isEmpty()) {
             return;
@@ -111,26 +111,26 @@ public final class MigrationTarget {
         var unopenedDisks =
                 placeholderDisks.stream()
                         .filter(diskIndex ->
-                                !nodes.contains(QemuCommand.localCopyName(diskIndex, epoch)))
+                                !blockNodeNames.contains(QemuCommand.localCopyName(diskIndex, epoch)))
                         .toList();
-        storage.serveWhenUnlocked(
-                replica.runRight(),
+        storage.exportWhenUnlocked(
+                replica.replicaId(),
                 spec,
                 new DiskFiles(settings),
                 unopenedDisks,
                 DISK_LOCK_TIMEOUT,
                 () -> {});
-        storage.handOverToQemu(replica.runRight(), spec, unopenedDisks);
+        storage.handOverToQemu(replica.replicaId(), spec, unopenedDisks);
         for (var diskIndex : placeholderDisks) {
             var localNode = QemuCommand.localCopyName(diskIndex, epoch);
-            if (!nodes.contains(localNode)) {
+            if (!blockNodeNames.contains(localNode)) {
                 qmp.run(
                         "blockdev-add",
                         QemuCommand.localCopyNode(
                                 settings, epoch, spec, diskIndex, replica.manifest().nbdPort()));
             }
-            qmp.reopen(diskIndex, localNode);
-            qmp.deleteNodes(PairCommand.placeholderNodeNames(diskIndex, epoch));
+            qmp.switchDiskTo(diskIndex, localNode);
+            qmp.deleteBlockNodes(PairQemuArguments.placeholderNodeNames(diskIndex, epoch));
         }
     }
 }

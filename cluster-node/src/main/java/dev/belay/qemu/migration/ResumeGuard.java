@@ -3,7 +3,7 @@ package dev.belay.qemu.migration;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  */
 public record ResumeGuard(PairQmp qmp) {
     private static final Logger log = LoggerFactory.getLogger(ResumeGuard.class);
-    private static final String NODE = "belay-is-migrating";
+    private static final String BLOCK_NODE_NAME = "belay-is-migrating";
 
     /**
      * With {@code x-check-cache-dropped}, activation fails if the file is still in the page cache.
@@ -37,20 +37,20 @@ public record ResumeGuard(PairQmp qmp) {
     private static final String ALWAYS_CACHED_FILE = "/lib64/ld-linux-x86-64.so.2";
 
     private static final long POLL_MILLIS = 20;
-    private static final Duration FINALIZE_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration FINISH_MIGRATE_TIMEOUT = Duration.ofSeconds(1);
 
     /** The running {@link #cancelDeferredResumes} task of each migration target. */
     private static final Map<QmpClient, CompletableFuture<Void>> CANCEL_TASKS =
             new ConcurrentHashMap<>();
 
     /** Adds the guard. QEMU activates nodes in order, so the disks' nodes must already exist. */
-    void add() {
-        if (!isPresent()) {
+    void install() {
+        if (!isInstalled()) {
             qmp.run(
                     "blockdev-add",
                     QmpClient.arguments()
                             .put("driver", "file")
-                            .put("node-name", NODE)
+                            .put("node-name", BLOCK_NODE_NAME)
                             .put("filename", ALWAYS_CACHED_FILE)
                             .put("read-only", true)
                             .put("locking", "off")
@@ -58,8 +58,8 @@ public record ResumeGuard(PairQmp qmp) {
         }
     }
 
-    void addToTarget() {
-        add();
+    void installOnTarget() {
+        install();
         var client = qmp.client();
         var cancelTask = new CompletableFuture<Void>();
         CANCEL_TASKS.put(client, cancelTask);
@@ -84,15 +84,15 @@ public record ResumeGuard(PairQmp qmp) {
      */
     private void cancelDeferredResumes() {
         while (Await.sleepMillis(POLL_MILLIS)) {
-            boolean isComplete = qmp.migrationStatus().equals("completed");
-            if (!qmp.status().equals("inmigrate")) {
+            boolean migrationCompleted = qmp.migrationStatus().equals("completed");
+            if (!qmp.runState().equals("inmigrate")) {
                 return;
             }
-            if (isComplete) {
+            if (migrationCompleted) {
                 log.warn(
                         "Ending a migration target that was resumed in libvirt as its guest arrived");
             }
-            qmp.run(isComplete ? "quit" : "stop");
+            qmp.run(migrationCompleted ? "quit" : "stop");
         }
     }
 
@@ -103,13 +103,13 @@ public record ResumeGuard(PairQmp qmp) {
             // A late "stop" would pause the guest again.
             cancelTask.join();
         }
-        qmp.deleteNodes(List.of(NODE));
+        qmp.deleteBlockNodes(List.of(BLOCK_NODE_NAME));
     }
 
     /** Removes the guard after the outgoing migration has ended. This method is idempotent. */
-    public void removeFromSource() {
-        qmp.deleteNodes(List.of(NODE));
-        if (!Await.until(FINALIZE_TIMEOUT, this::isFinalized)) {
+    public void removeFromMigrationSource() {
+        qmp.deleteBlockNodes(List.of(BLOCK_NODE_NAME));
+        if (!Await.until(FINISH_MIGRATE_TIMEOUT, this::hasLeftFinishMigrateState)) {
             migrateToNullSink();
         }
     }
@@ -125,7 +125,7 @@ public record ResumeGuard(PairQmp qmp) {
                 false, "return-path", "pause-before-switchover", "auto-converge", "multifd");
         var loopback = InetAddress.getLoopbackAddress();
         try (var sink = new ServerSocket(0, 1, loopback)) {
-            var uri = PairCommand.migrationUri(loopback.getHostAddress(), sink.getLocalPort());
+            var uri = PairQemuArguments.migrationUri(loopback.getHostAddress(), sink.getLocalPort());
             qmp.run("migrate", QmpClient.arguments().put("uri", uri));
             sink.setSoTimeout((int) PairQmp.DEFAULT_TIMEOUT.toMillis());
             try (var connection = sink.accept()) {
@@ -138,11 +138,11 @@ public record ResumeGuard(PairQmp qmp) {
         }
     }
 
-    private boolean isFinalized() {
-        return !qmp.status().equals("finish-migrate");
+    private boolean hasLeftFinishMigrateState() {
+        return !qmp.runState().equals("finish-migrate");
     }
 
-    private boolean isPresent() {
-        return qmp.nodes().containsKey(NODE);
+    private boolean isInstalled() {
+        return qmp.blockNodes().containsKey(BLOCK_NODE_NAME);
     }
 }

@@ -71,7 +71,7 @@ public final class ChecksumExchangeFile implements AutoCloseable {
     }
 
     /** Asks the primary to wait. The primary stops waiting unless this is called repeatedly. */
-    public void writeQueued(long diskSize) throws IOException {
+    public void writeQueuedStatus(long diskSize) throws IOException {
         queueHeartbeats++;
         writeHeader(0, diskSize, 0, 0, true);
     }
@@ -119,12 +119,12 @@ public final class ChecksumExchangeFile implements AutoCloseable {
             boolean hasFastHash,
             long activityCounter,
             boolean isQueued) {
-        static ResponseHeader parse(byte[] file) throws IOException {
-            if (file.length < CHECKSUMS_OFFSET) {
+        static ResponseHeader parse(byte[] content) throws IOException {
+            if (content.length < CHECKSUMS_OFFSET) {
                 throw new IOException(
-                        "only " + file.length + " bytes of checksum data were received");
+                        "only " + content.length + " bytes of checksum data were received");
             }
-            var header = ByteBuffer.wrap(file, BLOCK_BYTES, BLOCK_BYTES);
+            var header = ByteBuffer.wrap(content, BLOCK_BYTES, BLOCK_BYTES);
             return new ResponseHeader(
                     header.getLong(),
                     header.getLong(),
@@ -139,13 +139,13 @@ public final class ChecksumExchangeFile implements AutoCloseable {
         /**
          * Throws unless this is the response to the given request, for a disk of the given size.
          */
-        void requireMatch(long expectedId, long size) throws IOException {
+        void requireMatch(long expectedId, long expectedSize) throws IOException {
             if (requestId != expectedId
-                    || diskSize != size
-                    || chunkSize != DiskChecksums.chunkSize(size)) {
+                    || diskSize != expectedSize
+                    || chunkSize != DiskChecksums.chunkSize(expectedSize)) {
                 throw new IOException(
                         "expected checksums for a disk of %d bytes, but got %s"
-                                .formatted(size, this));
+                                .formatted(expectedSize, this));
             }
         }
     }

@@ -13,7 +13,7 @@ import dev.belay.qemu.replication.PairQmp;
  */
 final class CopyBeforeWriteProbe {
     private static final String PROBE_NODE = "probe";
-    private static final String FORMAT = "bochs";
+    private static final String PROBE_FORMAT = "bochs";
     private static final String WRONG_FORMAT_ERROR = "not in Bochs format";
 
     private final PairQmp qmp;
@@ -38,7 +38,7 @@ final class CopyBeforeWriteProbe {
 
     private static ObjectNode imageOptions() {
         return QmpClient.arguments()
-                .put("driver", FORMAT)
+                .put("driver", PROBE_FORMAT)
                 .put("node-name", PROBE_NODE)
                 .put("read-only", true);
     }

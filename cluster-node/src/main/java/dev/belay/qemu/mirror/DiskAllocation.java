@@ -23,7 +23,7 @@ final class DiskAllocation {
      * Scans the file. If holes cannot be detected, the whole file counts as data. This method
      * blocks.
      */
-    static DiskAllocation of(Path diskFile, Runnable checkAborted) {
+    static DiskAllocation scan(Path diskFile, Runnable checkAborted) {
         long size = diskFile.toFile().length();
         long chunkSize = DiskChecksums.chunkSize(size);
         try {
@@ -37,13 +37,13 @@ final class DiskAllocation {
     }
 
     /** Returns the number of data bytes before the given offset. */
-    long bytesBefore(long offset) {
+    long dataBytesBefore(long offset) {
         int fullChunks = Math.toIntExact(offset / chunkSize);
         return dataChunks.get(0, fullChunks).cardinality() * chunkSize
                 + (dataChunks.get(fullChunks) ? offset % chunkSize : 0);
     }
 
-    long totalBytes() {
+    long totalDataBytes() {
         return dataChunks.cardinality() * chunkSize;
     }
 }

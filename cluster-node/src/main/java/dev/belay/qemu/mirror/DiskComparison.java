@@ -7,7 +7,7 @@ import dev.belay.qemu.disk.ChunkSet;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.runtime.Manifest;
@@ -40,7 +40,7 @@ public final class DiskComparison {
     private final PairQmp qmp;
     private final Epoch peerEpoch;
     private final List<Integer> diskIndexes;
-    private final String bitmap;
+    private final String bitmapName;
 
     public DiskComparison(
             QemuSettings settings,
@@ -53,41 +53,41 @@ public final class DiskComparison {
         this.qmp = qmp;
         this.peerEpoch = peerEpoch;
         this.diskIndexes = diskIndexes;
-        this.bitmap = PairCommand.diffBitmapName(peerEpoch);
+        this.bitmapName = PairQemuArguments.diffBitmapName(peerEpoch);
     }
 
     /**
      * Compares the disks, and returns false if a full sync is needed. Otherwise, each local copy's
-     * {@link PairCommand#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
+     * {@link PairQemuArguments#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
      */
-    boolean run(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
+    boolean tryCompare(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         try {
             if (diskIndexes.isEmpty() || !diskIndexes.stream().allMatch(this::writesToLocalCopy)) {
                 return false;
             }
-            var checksums = new PeerChecksumClient(settings, manifest, peerAddress);
+            var checksumClient = new PeerChecksumClient(settings, manifest, peerAddress);
             try {
-                checksums.requestChecksums();
+                checksumClient.requestChecksums();
             } catch (IOException e) {
-                log.debug("{} has no existing disk copy to compare with", manifest.runRight(), e);
+                log.debug("{} has no existing disk copy to compare with", manifest.replicaId(), e);
                 return false;
             }
-            diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmap));
+            diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmapName));
             // Copying the differences accounts for the other 50% of the progress.
-            checksums
+            checksumClient
                     .findDifferences(progress, 50, checkAborted)
                     .forEach((diskIndex, chunks) ->
                             markDirty(diskIndex, localNodeName(diskIndex), chunks, checkAborted));
             log.info(
                     "{} has compared its disks with those on {}",
-                    manifest.runRight(),
+                    manifest.replicaId(),
                     peerAddress.host());
             return true;
         } catch (IOException | RuntimeException e) {
             checkAborted.run();
             log.warn(
                     "{}: disk comparison failed; falling back to a full sync",
-                    manifest.runRight(),
+                    manifest.replicaId(),
                     e);
             return false;
         }
@@ -99,60 +99,60 @@ public final class DiskComparison {
      */
     private boolean writesToLocalCopy(int diskIndex) {
         return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED
-                && qmp.nodes()
+                && qmp.blockNodes()
                         .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
                         .containsValue(localNodeName(diskIndex));
     }
 
     private String localNodeName(int diskIndex) {
-        return QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch());
+        return QemuCommand.localCopyName(diskIndex, manifest.replicaId().epoch());
     }
 
     /**
-     * Marks chunks in a node's {@link PairCommand#diffBitmapName} bitmap. QMP cannot set bits
+     * Marks chunks in a node's {@link PairQemuArguments#diffBitmapName} bitmap. QMP cannot set bits
      * directly, so this method writes to a null disk and merges that disk's bitmap.
      */
-    public void markDirty(int diskIndex, String node, ChunkSet chunks, Runnable checkAborted) {
-        var scratch = PairCommand.scratchNodeName(diskIndex, peerEpoch);
+    public void markDirty(int diskIndex, String blockNode, ChunkSet chunks, Runnable checkAborted) {
+        var scratchNode = PairQemuArguments.scratchNodeName(diskIndex, peerEpoch);
         qmp.run(
                 "blockdev-add",
                 QmpClient.arguments()
                         .put("driver", "null-co")
-                        .put("node-name", scratch)
-                        .put("size", qmp.size(node)));
+                        .put("node-name", scratchNode)
+                        .put("size", qmp.sizeInBytes(blockNode)));
         try {
-            qmp.addBitmap(scratch, bitmap);
+            qmp.addBitmap(scratchNode, bitmapName);
             long expectedBytes = 0;
-            for (var range : chunks.ranges(MAX_RANGES)) {
+            for (var range : chunks.coveringRanges(MAX_RANGES)) {
                 for (long offset = 0; offset < range.length(); offset += MAX_WRITE_BYTES) {
                     checkAborted.run();
                     writeZeroes(
-                            scratch,
+                            scratchNode,
                             range.from() + offset,
                             Math.min(MAX_WRITE_BYTES, range.length() - offset));
                 }
                 expectedBytes += range.length();
             }
             // QEMU reports the result of these writes only in its log, so verify the bitmap.
-            long markedBytes = qmp.dirtyBytes(scratch).getOrDefault(bitmap, 0L);
+            long markedBytes = qmp.dirtyBytes(scratchNode).getOrDefault(bitmapName, 0L);
             if (markedBytes < expectedBytes) {
                 throw new HypervisorException(
                         "QEMU marked only %d of %d bytes as dirty"
                                 .formatted(markedBytes, expectedBytes),
                         true);
             }
-            qmp.mergeBitmaps(scratch, List.of(bitmap), node, bitmap);
+            qmp.mergeBitmaps(scratchNode, List.of(bitmapName), blockNode, bitmapName);
         } finally {
-            qmp.deleteNodes(List.of(scratch));
+            qmp.deleteBlockNodes(List.of(scratchNode));
         }
     }
 
-    private void writeZeroes(String node, long from, long length) {
+    private void writeZeroes(String blockNode, long from, long length) {
         qmp.run(
                 "human-monitor-command",
                 QmpClient.arguments()
                         .put(
                                 "command-line",
-                                "qemu-io %s \"write -q -z %d %d\"".formatted(node, from, length)));
+                                "qemu-io %s \"write -q -z %d %d\"".formatted(blockNode, from, length)));
     }
 }

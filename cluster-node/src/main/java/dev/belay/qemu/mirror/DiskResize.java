@@ -36,7 +36,7 @@ public final class DiskResize {
     public DiskResize(QemuSettings settings, Replica replica) {
         this.settings = settings;
         this.replica = replica;
-        this.qmp = new PairQmp(replica.runRight(), replica::qmp);
+        this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.daemon = new StorageDaemon(settings, replica.storageQmp());
         this.files = new DiskFiles(settings);
     }
@@ -55,42 +55,42 @@ public final class DiskResize {
                 disks.set(
                         diskIndex,
                         disks.get(diskIndex).withSizeMiB(desiredDisks.get(diskIndex).sizeMiB())));
-        var spec = oldSpec.withDisks(disks);
-        new DiskCopyFiles(settings).growDisks(spec);
-        indexesToGrow.forEach(diskIndex -> grow(spec, diskIndex));
-        replica.saveManifest(replica.manifest().withSpec(spec));
+        var grownSpec = oldSpec.withDisks(disks);
+        new DiskCopyFiles(settings).growDisks(grownSpec);
+        indexesToGrow.forEach(diskIndex -> grow(grownSpec, diskIndex));
+        replica.saveManifest(replica.manifest().withSpec(grownSpec));
     }
 
     private void grow(VmSpec spec, int diskIndex) {
-        var runRight = replica.runRight();
+        var replicaId = replica.replicaId();
         var disk = spec.disks().get(diskIndex);
-        var localNode = QemuCommand.localCopyName(diskIndex, runRight.epoch());
-        var temporaryNode = "resize" + diskIndex + "." + runRight.epoch();
+        var regularNode = QemuCommand.localCopyName(diskIndex, replicaId.epoch());
+        var temporaryNode = "resize" + diskIndex + "." + replicaId.epoch();
         int port = replica.manifest().nbdPort();
-        if (isBackedBy(diskIndex, localNode)
-                && qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+        if (isBackedBy(diskIndex, regularNode)
+                && qmp.sizeInBytes(regularNode) < disk.sizeMiB() * QemuImg.MIB) {
             removeTemporaryNode(temporaryNode);
             daemon.addUnlockedExport(
-                    temporaryNode, disk, files.file(spec.name(), disk, runRight.epoch()));
+                    temporaryNode, disk, files.file(spec.name(), disk, replicaId.epoch()));
             qmp.run(
                     "blockdev-add",
                     QemuCommand.nbdNode(temporaryNode, settings.nbdAddress(), port, temporaryNode));
-            qmp.reopen(diskIndex, temporaryNode);
+            qmp.switchDiskTo(diskIndex, temporaryNode);
         }
         if (isBackedBy(diskIndex, temporaryNode)) {
-            qmp.deleteNodes(List.of(localNode));
+            qmp.deleteBlockNodes(List.of(regularNode));
             daemon.removeExport(
-                    QemuCommand.exportName(spec, diskIndex, runRight.epoch()),
+                    QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
                     List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
-            daemon.serveWhenUnlocked(
-                    runRight, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
+            daemon.exportWhenUnlocked(
+                    replicaId, spec, files, List.of(diskIndex), settings.timeout(), () -> {});
             qmp.run(
                     "blockdev-add",
-                    QemuCommand.localCopyNode(settings, runRight.epoch(), spec, diskIndex, port));
-            qmp.reopen(diskIndex, localNode);
+                    QemuCommand.localCopyNode(settings, replicaId.epoch(), spec, diskIndex, port));
+            qmp.switchDiskTo(diskIndex, regularNode);
         }
-        if (!isBackedBy(diskIndex, localNode)
-                || qmp.size(localNode) < disk.sizeMiB() * QemuImg.MIB) {
+        if (!isBackedBy(diskIndex, regularNode)
+                || qmp.sizeInBytes(regularNode) < disk.sizeMiB() * QemuImg.MIB) {
             throw new HypervisorException(
                     "Disk '%s' is still being switched over.".formatted(disk.name()), false);
         }
@@ -99,18 +99,18 @@ public final class DiskResize {
                 "block_resize",
                 QmpClient.arguments()
                         .put("node-name", QemuCommand.topNodeName(diskIndex))
-                        .put("size", qmp.size(localNode)));
+                        .put("size", qmp.sizeInBytes(regularNode)));
         removeTemporaryNode(temporaryNode);
     }
 
     private boolean isBackedBy(int diskIndex, String node) {
-        return qmp.nodes()
+        return qmp.blockNodes()
                 .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
                 .containsValue(node);
     }
 
     private void removeTemporaryNode(String temporaryNode) {
-        qmp.deleteNodes(List.of(temporaryNode));
+        qmp.deleteBlockNodes(List.of(temporaryNode));
         daemon.removeExport(temporaryNode, List.of(temporaryNode));
     }
 }

@@ -14,7 +14,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replication.FlushCounter;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.replication.SyncProgressTracker;
@@ -62,7 +62,7 @@ public final class DiskSyncJobs {
      */
     private Optional<String> resyncBitmap = Optional.empty();
 
-    private boolean wasCompared;
+    private boolean wereDisksCompared;
 
     /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
     private final Map<String, List<String>> bitmapsByNode = new HashMap<>();
@@ -107,41 +107,41 @@ public final class DiskSyncJobs {
      */
     public void start(
             PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
-        PeerReachability.check(peerAddress);
+        PeerReachability.requireReachable(peerAddress);
         // A partial resync relies on copy-before-write. Before QEMU 10.1, the guest's write fails
         // if the old block cannot be copied to the peer.
         boolean canResyncPartially =
                 qmp.isVersionAtLeast(10, 1) && CopyBeforeWriteProbe.isSupported(qmp);
         var files =
                 ReplicaFiles.of(
-                        settings.runDir(), manifest.runRight().vm(), manifest.runRight().epoch());
+                        settings.runDir(), manifest.replicaId().vm(), manifest.replicaId().epoch());
         resyncBitmap =
                 peerAddress
                         .baseEpoch()
-                        .filter(base ->
+                        .filter(baseEpoch ->
                                 canResyncPartially
                                         && existsOnAllDisks(
-                                                PairCommand.missedWritesBitmapName(base)))
-                        .filter(base ->
+                                                PairQemuArguments.missedWritesBitmapName(baseEpoch)))
+                        .filter(baseEpoch ->
                                 diskIndexes.isEmpty()
-                                        || new FlushCounter(files, base)
+                                        || new FlushCounter(files, baseEpoch)
                                                 .peerHasAllFlushedWrites(peerAddress))
-                        .map(PairCommand::missedWritesBitmapName);
-        long toRead = localNodeNames().mapToLong(this::bytesToRead).sum();
-        if (BulkQueue.isLarge(toRead, BulkQueue.Urgency.RESYNC)) {
+                        .map(PairQemuArguments::missedWritesBitmapName);
+        long totalBytesToRead = localNodeNames().mapToLong(this::bytesToRead).sum();
+        if (BulkQueue.isLarge(totalBytesToRead, BulkQueue.Urgency.RESYNC)) {
             new PeerChecksumClient(settings, manifest, peerAddress)
-                    .awaitAdmission(progress, checkAborted);
-            progress.awaitAdmission(checkAborted);
-            PeerReachability.check(peerAddress);
+                    .awaitPeerTransferSlot(progress, checkAborted);
+            progress.awaitLocalTransferSlot(checkAborted);
+            PeerReachability.requireReachable(peerAddress);
         }
         if (resyncBitmap.isEmpty() && canResyncPartially) {
-            wasCompared = comparison.run(peerAddress, progress, checkAborted);
+            wereDisksCompared = comparison.tryCompare(peerAddress, progress, checkAborted);
             resyncBitmap =
-                    wasCompared
-                            ? Optional.of(PairCommand.diffBitmapName(peerEpoch))
+                    wereDisksCompared
+                            ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
                             : Optional.empty();
             // The comparison may have taken a long time.
-            PeerReachability.check(peerAddress);
+            PeerReachability.requireReachable(peerAddress);
         }
         localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmaps(localNode)));
         // Internal disks (UEFI flash and TPM state) are tiny and always copied in full, because a
@@ -151,20 +151,20 @@ public final class DiskSyncJobs {
                 diskIndexes.stream()
                         .filter(diskIndex ->
                                 resyncBitmap.isPresent()
-                                        && !manifest.spec().disks().get(diskIndex).isInternal())
+                                        && !manifest.spec().disks().get(diskIndex).isFirmwareStorage())
                         .toList();
         for (var diskIndex : diskIndexes) {
             checkAborted.run();
             if (peerAddress.purpose() != PairPurpose.MIGRATION) {
                 qmp.run(
                         "blockdev-add",
-                        PairCommand.localNode(settings, manifest, diskIndex, peerEpoch));
+                        PairQemuArguments.localNode(settings, manifest, diskIndex, peerEpoch));
             }
             qmp.run(
                     "blockdev-add",
                     targetNodeFactory.create(diskIndex, targetNodeName.apply(diskIndex)));
-            var localSize = qmp.size(QemuCommand.topNodeName(diskIndex));
-            var peerSize = qmp.size(targetNodeName.apply(diskIndex));
+            var localSize = qmp.sizeInBytes(QemuCommand.topNodeName(diskIndex));
+            var peerSize = qmp.sizeInBytes(targetNodeName.apply(diskIndex));
             if (localSize != peerSize) {
                 throw new HypervisorException(
                         "disk '%s' is %d MiB on this server but %d MiB on the other. If it was resized manually, update sizeMiB with 'belay vm change'; otherwise its image differs between the servers"
@@ -179,12 +179,12 @@ public final class DiskSyncJobs {
             if (!resyncingDisks.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
                 allocationByDisk.put(
                         diskIndex,
-                        DiskAllocation.of(
+                        DiskAllocation.scan(
                                 new DiskFiles(settings)
                                         .file(
                                                 manifest.spec().name(),
                                                 disk,
-                                                manifest.runRight().epoch()),
+                                                manifest.replicaId().epoch()),
                                 checkAborted));
             }
             startMirrorJob(diskIndex);
@@ -197,13 +197,13 @@ public final class DiskSyncJobs {
     private long bytesToRead(String localNode) {
         return resyncBitmap
                 .map(bitmap -> qmp.dirtyBytes(localNode).getOrDefault(bitmap, 0L))
-                .orElseGet(() -> qmp.size(localNode));
+                .orElseGet(() -> qmp.sizeInBytes(localNode));
     }
 
     private Stream<String> localNodeNames() {
         return diskIndexes.stream()
                 .map(diskIndex ->
-                        QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()));
+                        QemuCommand.localCopyName(diskIndex, manifest.replicaId().epoch()));
     }
 
     private boolean existsOnAllDisks(String bitmap) {
@@ -218,7 +218,7 @@ public final class DiskSyncJobs {
         qmp.run(
                 "blockdev-mirror",
                 QmpClient.arguments()
-                        .put("job-id", PairCommand.mirrorJobId(diskIndex, peerEpoch))
+                        .put("job-id", PairQemuArguments.mirrorJobId(diskIndex, peerEpoch))
                         .put("device", QemuCommand.topNodeName(diskIndex))
                         .put("target", targetNodeName.apply(diskIndex))
                         .put("sync", resyncingDisks.contains(diskIndex) ? "none" : "full")
@@ -237,15 +237,15 @@ public final class DiskSyncJobs {
         qmp.run(
                 "blockdev-add",
                 targetNodeFactory.create(
-                        diskIndex, PairCommand.resyncNodeName(diskIndex, peerEpoch)));
+                        diskIndex, PairQemuArguments.resyncNodeName(diskIndex, peerEpoch)));
         qmp.run(
                 "blockdev-backup",
                 QmpClient.arguments()
-                        .put("job-id", PairCommand.resyncJobId(diskIndex, peerEpoch))
+                        .put("job-id", PairQemuArguments.resyncJobId(diskIndex, peerEpoch))
                         .put(
                                 "device",
-                                QemuCommand.localCopyName(diskIndex, manifest.runRight().epoch()))
-                        .put("target", PairCommand.resyncNodeName(diskIndex, peerEpoch))
+                                QemuCommand.localCopyName(diskIndex, manifest.replicaId().epoch()))
+                        .put("target", PairQemuArguments.resyncNodeName(diskIndex, peerEpoch))
                         .put("sync", "bitmap")
                         .put("bitmap", bitmap)
                         .put("bitmap-mode", "never")
@@ -254,7 +254,7 @@ public final class DiskSyncJobs {
                         .put("on-cbw-error", "break-snapshot")
                         .put(
                                 "filter-node-name",
-                                PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
+                                PairQemuArguments.copyBeforeWriteNodeName(diskIndex, peerEpoch))
                         // Keep the job until the copy has been confirmed as complete.
                         .put("auto-finalize", false)
                         .put("auto-dismiss", false));
@@ -271,16 +271,16 @@ public final class DiskSyncJobs {
         var probe = new PeerProbe(() -> targetNodeFactory.create(diskIndexes.getFirst(), "probe"));
         while (true) {
             checkAborted.run();
-            var status = check();
+            var status = checkStatus();
             if (status.ready) {
                 finishResyncJobs();
                 // Verify that no mirror job failed while the resync jobs were finishing.
-                check();
+                checkStatus();
                 progress.reportPercent(100);
                 return summarize(status);
             }
-            progress.reportPercent(wasCompared ? 50 + status.percent() / 2 : status.percent());
-            if (status.isScanningForHoles && probe.hasResponded()) {
+            progress.reportPercent(wereDisksCompared ? 50 + status.percent() / 2 : status.percent());
+            if (status.isScanningForHoles && probe.pollForResponse()) {
                 progress.resetStallTimer();
             }
             progress.recordProgress(
@@ -311,15 +311,15 @@ public final class DiskSyncJobs {
         if (resyncBitmap.isEmpty()) {
             return "copied the disks";
         }
-        return (wasCompared
+        return (wereDisksCompared
                         ? "compared the disks and copied the %d KiB that differed"
                         : "copied the %d KiB that had changed on disk")
                 .formatted(status.copiedBytes / 1024);
     }
 
     /** Returns the current progress, or throws if any job has failed. */
-    public SyncStatus check() {
-        var jobs = qmp.jobs();
+    public SyncStatus checkStatus() {
+        var jobs = qmp.blockJobs();
         var position = 0L;
         var copiedBytes = 0L;
         var totalBytes = 0L;
@@ -328,12 +328,12 @@ public final class DiskSyncJobs {
         for (var diskIndex : diskIndexes) {
             var mirrorJob =
                     requireActive(
-                            jobs.get(PairCommand.mirrorJobId(diskIndex, peerEpoch)), diskIndex);
+                            jobs.get(PairQemuArguments.mirrorJobId(diskIndex, peerEpoch)), diskIndex);
             boolean isResyncing = resyncingDisks.contains(diskIndex);
             var job =
                     isResyncing
                             ? requireNoError(
-                                    jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)),
+                                    jobs.get(PairQemuArguments.resyncJobId(diskIndex, peerEpoch)),
                                     diskIndex)
                             : mirrorJob;
             long offset = job.path("offset").asLong();
@@ -343,8 +343,8 @@ public final class DiskSyncJobs {
                     !isResyncing
                             && job.path("len").asLong() == 0
                             && job.path("status").asText().equals("running");
-            copiedBytes += allocation == null ? offset : allocation.bytesBefore(offset);
-            totalBytes += allocation == null ? job.path("len").asLong() : allocation.totalBytes();
+            copiedBytes += allocation == null ? offset : allocation.dataBytesBefore(offset);
+            totalBytes += allocation == null ? job.path("len").asLong() : allocation.totalDataBytes();
             var resyncDone = !isResyncing || job.path("status").asText().equals("pending");
             readyCount += resyncDone && mirrorJob.path("status").asText().equals("ready") ? 1 : 0;
         }
@@ -363,7 +363,7 @@ public final class DiskSyncJobs {
         }
         for (var diskIndex : resyncedDisks) {
             if (!new CopyBeforeWriteProbe(
-                            qmp, PairCommand.copyBeforeWriteNodeName(diskIndex, peerEpoch))
+                            qmp, PairQemuArguments.copyBeforeWriteNodeName(diskIndex, peerEpoch))
                     .isSnapshotIntact()) {
                 throw syncFailure(
                         diskIndex,
@@ -375,7 +375,7 @@ public final class DiskSyncJobs {
                 Await.until(
                         JOB_END_TIMEOUT,
                         () -> {
-                            var jobs = qmp.jobs();
+                            var jobs = qmp.blockJobs();
                             return resyncedDisks.stream()
                                     .allMatch(diskIndex -> isResyncConcluded(jobs, diskIndex));
                         });
@@ -385,17 +385,17 @@ public final class DiskSyncJobs {
         resyncingDisks = List.of();
         for (var diskIndex : resyncedDisks) {
             qmp.run("job-dismiss", resyncJobArguments(diskIndex));
-            qmp.deleteNodes(List.of(PairCommand.resyncNodeName(diskIndex, peerEpoch)));
+            qmp.deleteBlockNodes(List.of(PairQemuArguments.resyncNodeName(diskIndex, peerEpoch)));
         }
     }
 
     private ObjectNode resyncJobArguments(int diskIndex) {
-        return QmpClient.arguments().put("id", PairCommand.resyncJobId(diskIndex, peerEpoch));
+        return QmpClient.arguments().put("id", PairQemuArguments.resyncJobId(diskIndex, peerEpoch));
     }
 
     private boolean isResyncConcluded(Map<String, JsonNode> jobs, int diskIndex) {
         return isConcluded(
-                requireNoError(jobs.get(PairCommand.resyncJobId(diskIndex, peerEpoch)), diskIndex));
+                requireNoError(jobs.get(PairQemuArguments.resyncJobId(diskIndex, peerEpoch)), diskIndex));
     }
 
     private static JsonNode requireActive(@Nullable JsonNode job, int diskIndex) {
@@ -408,7 +408,7 @@ public final class DiskSyncJobs {
 
     /** Returns the job if it exists and has not failed. The job may have concluded normally. */
     private static JsonNode requireNoError(@Nullable JsonNode job, int diskIndex) {
-        var error = error(job);
+        var error = errorOf(job);
         if (job == null || !error.isEmpty()) {
             throw syncFailure(diskIndex, error);
         }
@@ -416,7 +416,7 @@ public final class DiskSyncJobs {
     }
 
     /** Returns the job's error, or an empty string if there is none. */
-    private static String error(@Nullable JsonNode job) {
+    private static String errorOf(@Nullable JsonNode job) {
         if (job == null) {
             return "the block job no longer exists";
         }
@@ -461,13 +461,13 @@ public final class DiskSyncJobs {
                 Await.until(
                         JOB_END_TIMEOUT,
                         () -> {
-                            jobs.set(qmp.jobs());
+                            jobs.set(qmp.blockJobs());
                             return diskIndexes.stream()
                                     .allMatch(diskIndex ->
                                             hasEnded(findMirrorJob(jobs.get(), diskIndex)));
                         });
         for (var diskIndex : diskIndexes) {
-            var error = error(findMirrorJob(jobs.get(), diskIndex));
+            var error = errorOf(findMirrorJob(jobs.get(), diskIndex));
             if (!ended || !error.isEmpty()) {
                 throw new HypervisorException(
                         "the sync of disk " + diskIndex + " did not finish cleanly: " + error,
@@ -477,20 +477,20 @@ public final class DiskSyncJobs {
         qmp.runAll(mirrorJobCommands("job-dismiss", "id"));
     }
 
-    private Stream<Command> mirrorJobCommands(String command, String key) {
+    private Stream<Command> mirrorJobCommands(String command, String jobIdKey) {
         return diskIndexes.stream()
                 .map(diskIndex ->
                         new Command(
                                 command,
                                 QmpClient.arguments()
-                                        .put(key, PairCommand.mirrorJobId(diskIndex, peerEpoch))));
+                                        .put(jobIdKey, PairQemuArguments.mirrorJobId(diskIndex, peerEpoch))));
     }
 
     private @Nullable JsonNode findMirrorJob(Map<String, JsonNode> jobs, int diskIndex) {
-        return jobs.get(PairCommand.mirrorJobId(diskIndex, peerEpoch));
+        return jobs.get(PairQemuArguments.mirrorJobId(diskIndex, peerEpoch));
     }
 
     private static boolean hasEnded(@Nullable JsonNode job) {
-        return job == null || isConcluded(job) || !error(job).isEmpty();
+        return job == null || isConcluded(job) || !errorOf(job).isEmpty();
     }
 }

@@ -64,36 +64,36 @@ public final class MirrorMonitor {
 
     /** Blocks until the loss has been reported or monitoring is stopped. */
     public void run(BooleanSupplier shouldStop, Consumer<String> onLost) {
-        var failures = 0;
+        var consecutiveFailures = 0;
         var firstFailureNanos = 0L;
         while (!shouldStop.getAsBoolean()) {
-            var nextProbeNanos = TimeMark.after(Duration.ofMillis(probeTimeoutMillis));
-            var reason = Optional.<String>empty();
+            var nextProbeAt = TimeMark.after(Duration.ofMillis(probeTimeoutMillis));
+            var lossReason = Optional.<String>empty();
             try {
                 awaitGreeting();
-                failures = 0;
+                consecutiveFailures = 0;
             } catch (IOException e) {
-                failures++;
-                if (failures == 1) {
+                consecutiveFailures++;
+                if (consecutiveFailures == 1) {
                     firstFailureNanos = System.nanoTime();
                 }
                 if (ConnectErrors.isRefused(e)) {
-                    reason = Optional.of("its storage daemon is refusing connections");
-                } else if (failures >= maxFailures
+                    lossReason = Optional.of("its storage daemon is refusing connections");
+                } else if (consecutiveFailures >= maxFailures
                         && hasQuorumContactSince.test(firstFailureNanos)) {
-                    reason =
+                    lossReason =
                             Optional.of(
                                     "its storage daemon has not responded for %d ms (%s)"
                                             .formatted(
-                                                    failures * (long) probeTimeoutMillis,
+                                                    consecutiveFailures * (long) probeTimeoutMillis,
                                                     e.getMessage()));
                 }
             }
-            if (reason.isPresent()) {
-                onLost.accept(reason.get());
+            if (lossReason.isPresent()) {
+                onLost.accept(lossReason.get());
                 return;
             }
-            if (!Await.sleepMillis(nextProbeNanos.remaining().toMillis())) {
+            if (!Await.sleepMillis(nextProbeAt.remaining().toMillis())) {
                 return;
             }
         }

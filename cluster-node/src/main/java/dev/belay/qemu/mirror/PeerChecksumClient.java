@@ -7,7 +7,7 @@ import dev.belay.qemu.disk.DiskChecksums;
 import dev.belay.qemu.disk.DiskFiles;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.runtime.Manifest;
 import java.io.IOException;
@@ -45,15 +45,15 @@ public final class PeerChecksumClient {
      * Waits while the sync is queued behind other syncs on the peer. Gives up waiting if the peer
      * stops updating its queue status.
      */
-    void awaitAdmission(SyncProgressTracker progress, Runnable checkAborted) {
+    void awaitPeerTransferSlot(SyncProgressTracker progress, Runnable checkAborted) {
         if (diskIndexes.isEmpty()) {
             return;
         }
-        try (var peer = open(diskIndexes.getFirst())) {
+        try (var exchangeFile = openExchangeFile(diskIndexes.getFirst())) {
             progress.resetStallTimer();
-            for (var header = readHeader(peer);
+            for (var header = readHeader(exchangeFile);
                     header.isQueued() && progress.isAdvancing(header.activityCounter());
-                    header = readHeader(peer)) {
+                    header = readHeader(exchangeFile)) {
                 checkAborted.run();
                 progress.reportQueuedBehind("earlier syncs to the other server");
                 Await.sleepMillis(QUEUE_POLL_MILLIS);
@@ -70,11 +70,11 @@ public final class PeerChecksumClient {
      */
     public void requestChecksums() throws IOException {
         for (var diskIndex : diskIndexes) {
-            var offer = readHeader(diskIndex);
-            if (offer.diskSize() != Files.size(file(diskIndex))) {
+            var header = readHeader(diskIndex);
+            if (header.diskSize() != Files.size(localDiskFile(diskIndex))) {
                 throw new IOException("the copies of disk %d differ in size".formatted(diskIndex));
             }
-            requestId |= offer.hasFastHash() ? 0 : 1;
+            requestId |= header.hasFastHash() ? 0 : 1;
         }
         for (var diskIndex : diskIndexes) {
             sendRequest(diskIndex, requestId);
@@ -105,30 +105,30 @@ public final class PeerChecksumClient {
                         progress.recordProgress(DiskChecksums.activityCount(), done, total - done);
                     };
             try (var localChecksums =
-                            DiskChecksums.of(file(diskIndex), requestId, progressListener);
-                    var peer = open(diskIndex)) {
-                awaitResponse(peer, progress, checkAborted);
+                            DiskChecksums.of(localDiskFile(diskIndex), requestId, progressListener);
+                    var exchangeFile = openExchangeFile(diskIndex)) {
+                awaitResponse(exchangeFile, progress, checkAborted);
                 chunksByDisk.put(
                         diskIndex,
                         localChecksums.differingChunks((offset, length) -> {
                             checkAborted.run();
-                            return peer.read(
+                            return exchangeFile.read(
                                     (long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
                         }));
                 // Check this last, because the peer may have withdrawn its response in the
                 // meantime.
-                readHeader(peer).requireMatch(requestId, localChecksums.diskSize());
+                readHeader(exchangeFile).requireMatch(requestId, localChecksums.diskSize());
             }
         }
         return chunksByDisk;
     }
 
-    private void awaitResponse(NbdClient peer, SyncProgressTracker progress, Runnable checkAborted)
+    private void awaitResponse(NbdClient exchangeFile, SyncProgressTracker progress, Runnable checkAborted)
             throws IOException {
         progress.resetStallTimer();
-        for (var header = readHeader(peer);
+        for (var header = readHeader(exchangeFile);
                 header.requestId() != requestId;
-                header = readHeader(peer)) {
+                header = readHeader(exchangeFile)) {
             checkAborted.run();
             progress.recordProgress(
                     header.activityCounter() + header.doneBytes(),
@@ -138,36 +138,36 @@ public final class PeerChecksumClient {
         }
     }
 
-    private Path file(int diskIndex) {
+    private Path localDiskFile(int diskIndex) {
         return new DiskFiles(settings)
                 .file(
-                        manifest.runRight().vm(),
+                        manifest.replicaId().vm(),
                         manifest.spec().disks().get(diskIndex),
-                        manifest.runRight().epoch());
+                        manifest.replicaId().epoch());
     }
 
     private void sendRequest(int diskIndex, long id) throws IOException {
-        try (var peer = open(diskIndex)) {
-            peer.write(0, ChecksumExchangeFile.encodeRequest(id));
+        try (var exchangeFile = openExchangeFile(diskIndex)) {
+            exchangeFile.write(0, ChecksumExchangeFile.encodeRequest(id));
         }
     }
 
     private ChecksumExchangeFile.ResponseHeader readHeader(int diskIndex) throws IOException {
-        try (var peer = open(diskIndex)) {
-            return readHeader(peer);
+        try (var exchangeFile = openExchangeFile(diskIndex)) {
+            return readHeader(exchangeFile);
         }
     }
 
-    private static ChecksumExchangeFile.ResponseHeader readHeader(NbdClient peer)
+    private static ChecksumExchangeFile.ResponseHeader readHeader(NbdClient exchangeFile)
             throws IOException {
         return ChecksumExchangeFile.ResponseHeader.parse(
-                peer.read(0, ChecksumExchangeFile.CHECKSUMS_OFFSET));
+                exchangeFile.read(0, ChecksumExchangeFile.CHECKSUMS_OFFSET));
     }
 
-    private NbdClient open(int diskIndex) throws IOException {
+    private NbdClient openExchangeFile(int diskIndex) throws IOException {
         return NbdClient.open(
                 peerAddress.host(),
                 peerAddress.nbdPort(),
-                PairCommand.checksumExportName(diskIndex));
+                PairQemuArguments.checksumExportName(diskIndex));
     }
 }

@@ -15,39 +15,39 @@ final class PeerProbe {
             CompletableFuture.delayedExecutor(
                     250, TimeUnit.MILLISECONDS, Thread::startVirtualThread);
 
-    private final Supplier<JsonNode> nbdNodeOptions;
+    private final Supplier<JsonNode> blockdevOptions;
     private CompletableFuture<Boolean> pendingRead = CompletableFuture.completedFuture(false);
 
     /**
      * Creates a probe.
      *
-     * @param nbdNodeOptions supplies the disk's NBD address, in the format of QEMU's {@code
+     * @param blockdevOptions supplies the disk's NBD address, in the format of QEMU's {@code
      *     blockdev-add}
      */
-    PeerProbe(Supplier<JsonNode> nbdNodeOptions) {
-        this.nbdNodeOptions = nbdNodeOptions;
+    PeerProbe(Supplier<JsonNode> blockdevOptions) {
+        this.blockdevOptions = blockdevOptions;
     }
 
     /**
      * Returns whether a read has succeeded since the last call, and starts another read if none is
      * pending.
      */
-    boolean hasResponded() {
+    boolean pollForResponse() {
         if (!pendingRead.isDone()) {
             return false;
         }
         boolean succeeded = pendingRead.join();
-        pendingRead = CompletableFuture.supplyAsync(this::canRead, DELAYED_EXECUTOR);
+        pendingRead = CompletableFuture.supplyAsync(this::tryRead, DELAYED_EXECUTOR);
         return succeeded;
     }
 
-    private boolean canRead() {
-        var node = nbdNodeOptions.get();
+    private boolean tryRead() {
+        var options = blockdevOptions.get();
         try (var export =
                 NbdClient.open(
-                        node.at("/server/host").asText(),
-                        node.at("/server/port").asInt(),
-                        node.path("export").asText())) {
+                        options.at("/server/host").asText(),
+                        options.at("/server/port").asInt(),
+                        options.path("export").asText())) {
             export.read(0, SECTOR_BYTES);
             return true;
         } catch (IOException _) {

@@ -17,7 +17,7 @@ final class PeerReachability {
     private PeerReachability() {}
 
     /** Throws if the peer's NBD port does not accept connections. This method blocks. */
-    static void check(PairAddress peerAddress) {
+    static void requireReachable(PairAddress peerAddress) {
         try (var socket = new Socket()) {
             socket.connect(
                     new InetSocketAddress(peerAddress.host(), peerAddress.nbdPort()),

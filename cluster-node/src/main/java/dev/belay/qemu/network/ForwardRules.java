@@ -42,7 +42,7 @@ public final class ForwardRules {
      */
     public static List<String> findBlockingTables(String ruleset, Set<String> bridges) {
         var blockingTables = new ArrayList<String>();
-        var table = new ForwardRules(bridges);
+        var tableRules = new ForwardRules(bridges);
         var tableName = "";
         var chain = "";
         for (var line : ruleset.lines().toList()) {
@@ -53,15 +53,15 @@ public final class ForwardRules {
                         tableMatcher.find()
                                 ? tableMatcher.group(1) + " " + tableMatcher.group(2)
                                 : "";
-                table = new ForwardRules(bridges);
+                tableRules = new ForwardRules(bridges);
             } else if (line.startsWith("}")) {
-                if (!tableName.isEmpty() && table.blocksVmTraffic()) {
+                if (!tableName.isEmpty() && tableRules.blocksVmTraffic()) {
                     blockingTables.add(tableName);
                 }
             } else if (chainMatcher.find()) {
                 chain = chainMatcher.group(1);
             } else {
-                table.chains.computeIfAbsent(chain, _ -> new ArrayList<>()).add(line.strip());
+                tableRules.chains.computeIfAbsent(chain, _ -> new ArrayList<>()).add(line.strip());
             }
         }
         return blockingTables;

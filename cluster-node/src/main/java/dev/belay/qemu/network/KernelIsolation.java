@@ -73,10 +73,10 @@ public final class KernelIsolation implements NetworkIsolation {
         return applyAsync(() -> DELETE_TABLE_COMMANDS);
     }
 
-    private static CompletionStage<Void> applyAsync(Supplier<String> commands) {
+    private static CompletionStage<Void> applyAsync(Supplier<String> script) {
         return CompletableFuture.runAsync(
                 () -> {
-                    var result = runNft(commands.get());
+                    var result = runNft(script.get());
                     if (!result.isSuccess()) {
                         throw new HypervisorException("nft failed: " + result.errorMessage(), true);
                     }
@@ -128,11 +128,11 @@ public final class KernelIsolation implements NetworkIsolation {
                 """
                         .formatted(
                                 TABLE,
-                                elements(peerAddresses, true, duration),
-                                elements(peerAddresses, false, duration));
+                                elementsClause(peerAddresses, true, duration),
+                                elementsClause(peerAddresses, false, duration));
     }
 
-    private static String elements(
+    private static String elementsClause(
             List<InetAddress> peerAddresses, boolean ipv4, Duration duration) {
         var elements =
                 peerAddresses.stream()
@@ -144,10 +144,10 @@ public final class KernelIsolation implements NetworkIsolation {
         return elements.isEmpty() ? "" : "elements = { %s };".formatted(elements);
     }
 
-    private static Tool.Result runNft(String commands, String... options) {
+    private static Tool.Result runNft(String script, String... options) {
         var command = new ArrayList<>(List.of("nft"));
         command.addAll(List.of(options));
         command.addAll(List.of("-f", "-"));
-        return Tool.run(NFT_TIMEOUT, commands, command);
+        return Tool.run(NFT_TIMEOUT, script, command);
     }
 }

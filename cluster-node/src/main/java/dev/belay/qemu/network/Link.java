@@ -5,7 +5,7 @@ package dev.belay.qemu.network;
  *
  * @param masterIndex the index of the bridge or bond that contains the device, or 0
  * @param parentIndex the index of the underlying device, such as the parent of a VLAN, or 0
- * @param address the MAC address, such as {@code 02:00:00:00:00:01}, or empty if there is none
+ * @param macAddress the MAC address, such as {@code 02:00:00:00:00:01}, or empty if there is none
  * @param hasCarrier whether the device is up and connected
  * @param kind the kernel's device type, such as {@code bridge}, {@code tun} or {@code veth}; empty
  *     for a physical NIC
@@ -18,7 +18,7 @@ public record Link(
         String name,
         int masterIndex,
         int parentIndex,
-        String address,
+        String macAddress,
         boolean hasCarrier,
         int mtu,
         String kind,

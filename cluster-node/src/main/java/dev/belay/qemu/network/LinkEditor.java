@@ -74,14 +74,14 @@ public final class LinkEditor implements AutoCloseable {
      */
     public void createBridge(String name, byte[] mac, int mtu) throws IOException {
         var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
-        put(message, IFLA_ADDRESS, mac);
-        put(message, IFLA_MTU, mtu);
-        int info = beginNested(message, IFLA_LINKINFO);
-        put(message, IFLA_INFO_KIND, "bridge");
-        int data = beginNested(message, IFLA_INFO_DATA);
-        put(message, IFLA_BR_MCAST_SNOOPING, (byte) 0);
-        endAttribute(message, data);
-        endAttribute(message, info);
+        putAttribute(message, IFLA_ADDRESS, mac);
+        putAttribute(message, IFLA_MTU, mtu);
+        int infoStart = beginNested(message, IFLA_LINKINFO);
+        putAttribute(message, IFLA_INFO_KIND, "bridge");
+        int dataStart = beginNested(message, IFLA_INFO_DATA);
+        putAttribute(message, IFLA_BR_MCAST_SNOOPING, (byte) 0);
+        endAttribute(message, dataStart);
+        endAttribute(message, infoStart);
         apply(message, "create bridge " + name);
         disableLinkLocalAddress(name);
     }
@@ -104,29 +104,29 @@ public final class LinkEditor implements AutoCloseable {
             throws IOException {
         boolean ipv4 = local.getAddress().length == 4;
         var message = linkMessage(RTM_NEWLINK, CREATE_EXCLUSIVE, 0, name, false);
-        put(message, IFLA_ADDRESS, mac);
-        put(message, IFLA_MTU, mtu);
-        int info = beginNested(message, IFLA_LINKINFO);
-        put(message, IFLA_INFO_KIND, "vxlan");
-        int data = beginNested(message, IFLA_INFO_DATA);
-        put(message, IFLA_VXLAN_ID, id);
-        put(message, ipv4 ? IFLA_VXLAN_LOCAL : IFLA_VXLAN_LOCAL6, local.getAddress());
-        put(message, ipv4 ? IFLA_VXLAN_GROUP : IFLA_VXLAN_GROUP6, remote.getAddress());
-        put(message, IFLA_VXLAN_LEARNING, (byte) 0);
-        put(message, IFLA_VXLAN_PORT, new byte[] {(byte) (port >> 8), (byte) port});
-        endAttribute(message, data);
-        endAttribute(message, info);
+        putAttribute(message, IFLA_ADDRESS, mac);
+        putAttribute(message, IFLA_MTU, mtu);
+        int infoStart = beginNested(message, IFLA_LINKINFO);
+        putAttribute(message, IFLA_INFO_KIND, "vxlan");
+        int dataStart = beginNested(message, IFLA_INFO_DATA);
+        putAttribute(message, IFLA_VXLAN_ID, id);
+        putAttribute(message, ipv4 ? IFLA_VXLAN_LOCAL : IFLA_VXLAN_LOCAL6, local.getAddress());
+        putAttribute(message, ipv4 ? IFLA_VXLAN_GROUP : IFLA_VXLAN_GROUP6, remote.getAddress());
+        putAttribute(message, IFLA_VXLAN_LEARNING, (byte) 0);
+        putAttribute(message, IFLA_VXLAN_PORT, new byte[] {(byte) (port >> 8), (byte) port});
+        endAttribute(message, dataStart);
+        endAttribute(message, infoStart);
         apply(message, "create tunnel " + name);
         disableLinkLocalAddress(name);
     }
 
     private void disableLinkLocalAddress(String name) throws IOException {
         var message = linkMessage(RTM_SETLINK, 0, 0, name, false);
-        int families = beginNested(message, IFLA_AF_SPEC);
-        int family = beginNested(message, AF_INET6);
-        put(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
-        endAttribute(message, family);
-        endAttribute(message, families);
+        int familiesStart = beginNested(message, IFLA_AF_SPEC);
+        int familyStart = beginNested(message, AF_INET6);
+        putAttribute(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
+        endAttribute(message, familyStart);
+        endAttribute(message, familiesStart);
         // Errors are ignored: a kernel without IPv6 rejects the request, but assigns no address
         // either.
         sendRequest(message);
@@ -135,7 +135,7 @@ public final class LinkEditor implements AutoCloseable {
     /** Moves the device into the bridge and brings the device up. */
     public void attach(String name, int bridgeIndex) throws IOException {
         var message = linkMessage(RTM_SETLINK, 0, 0, name, true);
-        put(message, IFLA_MASTER, bridgeIndex);
+        putAttribute(message, IFLA_MASTER, bridgeIndex);
         apply(message, "attach " + name + " to a bridge");
     }
 
@@ -145,12 +145,12 @@ public final class LinkEditor implements AutoCloseable {
      */
     public void forwardAllMulticast(String name) throws IOException {
         var message = linkMessage(RTM_NEWLINK, 0, 0, name, false);
-        int info = beginNested(message, IFLA_LINKINFO);
-        put(message, IFLA_INFO_SLAVE_KIND, "bridge");
-        int data = beginNested(message, IFLA_INFO_SLAVE_DATA);
-        put(message, IFLA_BRPORT_MULTICAST_ROUTER, MDB_RTR_TYPE_PERM);
-        endAttribute(message, data);
-        endAttribute(message, info);
+        int infoStart = beginNested(message, IFLA_LINKINFO);
+        putAttribute(message, IFLA_INFO_SLAVE_KIND, "bridge");
+        int dataStart = beginNested(message, IFLA_INFO_SLAVE_DATA);
+        putAttribute(message, IFLA_BRPORT_MULTICAST_ROUTER, MDB_RTR_TYPE_PERM);
+        endAttribute(message, dataStart);
+        endAttribute(message, infoStart);
         apply(message, "make " + name + " a multicast router port");
     }
 
@@ -164,7 +164,7 @@ public final class LinkEditor implements AutoCloseable {
      */
     public void setAlias(String name, String alias) throws IOException {
         var message = linkMessage(RTM_SETLINK, 0, 0, name, false);
-        put(message, IFLA_IFALIAS, alias);
+        putAttribute(message, IFLA_IFALIAS, alias);
         apply(message, "set the alias of " + name);
     }
 
@@ -189,7 +189,7 @@ public final class LinkEditor implements AutoCloseable {
                         .putInt(up ? IFF_UP : 0)
                         .putInt(up ? IFF_UP : 0);
         if (index == 0) {
-            put(message, IFLA_IFNAME, name);
+            putAttribute(message, IFLA_IFNAME, name);
         }
         return message;
     }
@@ -219,18 +219,18 @@ public final class LinkEditor implements AutoCloseable {
         message.position(start + Netlink.align(length));
     }
 
-    private static void put(ByteBuffer message, int type, byte[] value) {
+    private static void putAttribute(ByteBuffer message, int type, byte[] value) {
         var start = message.position();
         message.putShort((short) 0).putShort((short) type).put(value);
         endAttribute(message, start);
     }
 
-    private static void put(ByteBuffer message, int type, byte value) {
-        put(message, type, new byte[] {value});
+    private static void putAttribute(ByteBuffer message, int type, byte value) {
+        putAttribute(message, type, new byte[] {value});
     }
 
-    private static void put(ByteBuffer message, int type, int value) {
-        put(
+    private static void putAttribute(ByteBuffer message, int type, int value) {
+        putAttribute(
                 message,
                 type,
                 ByteBuffer.allocate(Integer.BYTES)
@@ -239,8 +239,8 @@ public final class LinkEditor implements AutoCloseable {
                         .array());
     }
 
-    private static void put(ByteBuffer message, int type, String value) {
-        put(message, type, (value + "\0").getBytes(UTF_8));
+    private static void putAttribute(ByteBuffer message, int type, String value) {
+        putAttribute(message, type, (value + "\0").getBytes(UTF_8));
     }
 
     @Override

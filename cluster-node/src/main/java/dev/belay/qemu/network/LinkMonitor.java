@@ -39,7 +39,7 @@ public final class LinkMonitor implements AutoCloseable {
 
     private void listen() {
         while (!closed) {
-            var startNanos = TimeMark.now();
+            var startedAt = TimeMark.now();
             try (var netlink = Netlink.open(Netlink.Subsystem.ROUTE, IDLE_TIMEOUT)) {
                 netlink.joinGroup(RTNLGRP_LINK);
                 netlink.send(LinkTable.dumpRequest());
@@ -47,7 +47,7 @@ public final class LinkMonitor implements AutoCloseable {
             } catch (IOException e) {
                 log.debug("Reloading the list of network interfaces: {}", e.getMessage());
             }
-            if (!startNanos.isOlderThan(IDLE_TIMEOUT)) {
+            if (!startedAt.isOlderThan(IDLE_TIMEOUT)) {
                 Await.sleepMillis(RETRY_DELAY_MILLIS);
             }
         }

@@ -84,7 +84,7 @@ public final class LinkTable {
 
     /** Updates the table from the kernel's messages, and returns whether they completed a dump. */
     boolean applyMessages(ByteBuffer messages) throws IOException {
-        boolean done = false;
+        boolean isDumpComplete = false;
         while (messages.remaining() >= Netlink.HEADER_BYTES) {
             var start = messages.position();
             var length = messages.getInt(start);
@@ -92,14 +92,14 @@ public final class LinkTable {
                 throw new IOException("invalid netlink message length: " + length + " bytes");
             }
             var type = messages.getShort(start + 4);
-            done |= type == NLMSG_DONE;
+            isDumpComplete |= type == NLMSG_DONE;
             if (type == RTM_NEWLINK || type == RTM_DELLINK) {
                 applyLinkMessage(
                         type, slice(messages, start + Netlink.HEADER_BYTES, start + length));
             }
             messages.position(Math.min(messages.limit(), start + Netlink.align(length)));
         }
-        return done;
+        return isDumpComplete;
     }
 
     /**
@@ -126,11 +126,11 @@ public final class LinkTable {
 
     private static Link parseLink(
             int index, boolean hasCarrier, Map<Integer, ByteBuffer> attributes) {
-        var info = nestedAttributes(attributes, IFLA_LINKINFO);
-        var kind = stringAttribute(info, IFLA_INFO_KIND);
+        var linkInfo = nestedAttributes(attributes, IFLA_LINKINFO);
+        var kind = stringAttribute(linkInfo, IFLA_INFO_KIND);
         var bridgeAttributes =
                 kind.equals("bridge")
-                        ? nestedAttributes(info, IFLA_INFO_DATA)
+                        ? nestedAttributes(linkInfo, IFLA_INFO_DATA)
                         : Map.<Integer, ByteBuffer>of();
         return new Link(
                 index,

@@ -81,9 +81,9 @@ final class Netlink implements AutoCloseable {
                 if (type == NLMSG_ERROR
                         && sequence - firstSequence >= 0
                         && sequence - lastSequence <= 0) {
-                    var error = -reply.getInt(start + HEADER_BYTES);
-                    if (error != 0 || sequence == lastSequence) {
-                        return error;
+                    var errno = -reply.getInt(start + HEADER_BYTES);
+                    if (errno != 0 || sequence == lastSequence) {
+                        return errno;
                     }
                 }
                 reply.position(Math.min(reply.limit(), start + align(length)));

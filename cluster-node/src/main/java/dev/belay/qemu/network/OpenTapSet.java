@@ -30,24 +30,24 @@ final class OpenTapSet {
 
     private static final short BATCH_BEGIN = 0x10;
     private static final short BATCH_END = 0x11;
-    private static final int NFTABLES = 10;
-    private static final short DELETE_CHAIN = NFTABLES << 8 | 5;
-    private static final short NEW_ELEMENT = NFTABLES << 8 | 12;
-    private static final short DELETE_ELEMENT = NFTABLES << 8 | 14;
+    private static final int NFNL_SUBSYS_NFTABLES = 10;
+    private static final short DELETE_CHAIN = NFNL_SUBSYS_NFTABLES << 8 | 5;
+    private static final short NEW_ELEMENT = NFNL_SUBSYS_NFTABLES << 8 | 12;
+    private static final short DELETE_ELEMENT = NFNL_SUBSYS_NFTABLES << 8 | 14;
     private static final byte FAMILY_NETDEV = 5;
 
     private static final int NLM_F_CREATE = 0x400;
 
     private static final int NLA_F_NESTED = 0x8000;
-    private static final int CHAIN_TABLE = 1;
-    private static final int CHAIN_NAME = 3;
-    private static final int LIST_TABLE = 1;
-    private static final int LIST_SET = 2;
-    private static final int LIST_ELEMENTS = 3;
-    private static final int LIST_ELEMENT = 1;
-    private static final int ELEMENT_KEY = 1;
-    private static final int ELEMENT_TIMEOUT = 4;
-    private static final int DATA_VALUE = 1;
+    private static final int NFTA_CHAIN_TABLE = 1;
+    private static final int NFTA_CHAIN_NAME = 3;
+    private static final int NFTA_SET_ELEM_LIST_TABLE = 1;
+    private static final int NFTA_SET_ELEM_LIST_SET = 2;
+    private static final int NFTA_SET_ELEM_LIST_ELEMENTS = 3;
+    private static final int NFTA_LIST_ELEM = 1;
+    private static final int NFTA_SET_ELEM_KEY = 1;
+    private static final int NFTA_SET_ELEM_TIMEOUT = 4;
+    private static final int NFTA_DATA_VALUE = 1;
 
     private final String table;
     private final String setName;
@@ -116,8 +116,8 @@ final class OpenTapSet {
                         Netlink.NLM_F_REQUEST | Netlink.NLM_F_ACK,
                         FAMILY_NETDEV,
                         0);
-        putString(batch, CHAIN_TABLE, table);
-        putString(batch, CHAIN_NAME, tap);
+        putString(batch, NFTA_CHAIN_TABLE, table);
+        putString(batch, NFTA_CHAIN_NAME, tap);
         batch.putInt(messageStart, batch.position() - messageStart);
         return commit(batch, firstSequence);
     }
@@ -155,18 +155,18 @@ final class OpenTapSet {
     private void putElementsMessage(
             ByteBuffer batch, short type, int flags, Map<String, Long> timeoutsMillis) {
         var messageStart = putHeader(batch, type, flags, FAMILY_NETDEV, 0);
-        putString(batch, LIST_TABLE, table);
-        putString(batch, LIST_SET, setName);
-        var listStart = beginAttribute(batch, LIST_ELEMENTS | NLA_F_NESTED);
+        putString(batch, NFTA_SET_ELEM_LIST_TABLE, table);
+        putString(batch, NFTA_SET_ELEM_LIST_SET, setName);
+        var listStart = beginAttribute(batch, NFTA_SET_ELEM_LIST_ELEMENTS | NLA_F_NESTED);
         timeoutsMillis.forEach((tap, timeout) -> {
-            var elementStart = beginAttribute(batch, LIST_ELEMENT | NLA_F_NESTED);
-            var keyStart = beginAttribute(batch, ELEMENT_KEY | NLA_F_NESTED);
-            var valueStart = beginAttribute(batch, DATA_VALUE);
+            var elementStart = beginAttribute(batch, NFTA_LIST_ELEM | NLA_F_NESTED);
+            var keyStart = beginAttribute(batch, NFTA_SET_ELEM_KEY | NLA_F_NESTED);
+            var valueStart = beginAttribute(batch, NFTA_DATA_VALUE);
             batch.put(Arrays.copyOf(ascii(tap), KEY_BYTES));
             endAttribute(batch, valueStart);
             endAttribute(batch, keyStart);
             if (type == NEW_ELEMENT) {
-                var timeoutStart = beginAttribute(batch, ELEMENT_TIMEOUT);
+                var timeoutStart = beginAttribute(batch, NFTA_SET_ELEM_TIMEOUT);
                 batch.order(ByteOrder.BIG_ENDIAN).putLong(timeout).order(ByteOrder.nativeOrder());
                 endAttribute(batch, timeoutStart);
             }
@@ -177,14 +177,14 @@ final class OpenTapSet {
     }
 
     private void putBatchMarker(ByteBuffer batch, short type) {
-        putHeader(batch, type, Netlink.NLM_F_REQUEST, (byte) 0, NFTABLES);
+        putHeader(batch, type, Netlink.NLM_F_REQUEST, (byte) 0, NFNL_SUBSYS_NFTABLES);
     }
 
     /**
      * Writes a message header and returns its offset. A caller that appends attributes must update
      * the length field.
      */
-    private int putHeader(ByteBuffer batch, short type, int flags, byte family, int resource) {
+    private int putHeader(ByteBuffer batch, short type, int flags, byte family, int resourceId) {
         var start = batch.position();
         batch.putInt(HEADER_BYTES)
                 .putShort(type)
@@ -192,7 +192,7 @@ final class OpenTapSet {
                 .putInt(++sequenceNumber)
                 .putInt(0);
         batch.put(family).put((byte) 0);
-        batch.order(ByteOrder.BIG_ENDIAN).putShort((short) resource).order(ByteOrder.nativeOrder());
+        batch.order(ByteOrder.BIG_ENDIAN).putShort((short) resourceId).order(ByteOrder.nativeOrder());
         return start;
     }
 

@@ -78,18 +78,18 @@ public final class PacketFilter {
     private final ReentrantLock lock = new ReentrantLock();
 
     /** Guarded by the lock. */
-    private final FilterDelayEstimator kernelDelay;
+    private final FilterDelayEstimator delayEstimator;
 
-    public PacketFilter(String table, Duration margin) {
+    public PacketFilter(String table, Duration minDelayAllowance) {
         this.table = table;
         this.openSet = new OpenTapSet(table, "open");
-        this.kernelDelay = new FilterDelayEstimator(margin.toNanos());
+        this.delayEstimator = new FilterDelayEstimator(minDelayAllowance.toNanos());
     }
 
     /**
      * Returns the reason why this server cannot run the filter, if any. See {@link #SETUP_HINT}.
      */
-    public static Optional<String> checkSupport() {
+    public static Optional<String> unsupportedReason() {
         var result =
                 Tool.run(
                         NFT_TIMEOUT,
@@ -139,13 +139,13 @@ public final class PacketFilter {
     }
 
     /** Blocks all output until the taps are opened again. The filter stays installed. */
-    public void close(Collection<String> taps) {
-        cancelCloseAtExit(taps);
+    public void closeTaps(Collection<String> taps) {
+        cancelCloseTapsAtExit(taps);
         close(taps, _ -> CLOSED);
     }
 
     /** Blocks all output until the next lease grant. Muted taps stay muted. */
-    public void closeUntilGrant(Collection<String> taps) {
+    public void closeUntilLeaseGranted(Collection<String> taps) {
         close(taps, oldDeadline -> oldDeadline == MUTED ? oldDeadline : CLOSED);
     }
 
@@ -194,10 +194,10 @@ public final class PacketFilter {
 
     /**
      * Arranges for the taps to close as soon as this process exits, rather than when the lease
-     * expires. This applies until {@link #cancelCloseAtExit} is called or the guest terminates.
+     * expires. This applies until {@link #cancelCloseTapsAtExit} is called or the guest terminates.
      */
-    public void closeAtExit(Collection<String> taps) {
-        cancelCloseAtExit(taps);
+    public void closeTapsAtExit(Collection<String> taps) {
+        cancelCloseTapsAtExit(taps);
         if (taps.isEmpty()) {
             return;
         }
@@ -216,7 +216,7 @@ public final class PacketFilter {
      * Lets the taps stay open until the lease expires, even if this process exits. Returns
      * immediately.
      */
-    public void cancelCloseAtExit(Collection<String> taps) {
+    public void cancelCloseTapsAtExit(Collection<String> taps) {
         taps.stream()
                 .map(exitHooks::remove)
                 .filter(Objects::nonNull)
@@ -254,7 +254,7 @@ public final class PacketFilter {
      * Switches filtered taps between passing only the traffic that COLO compares and passing all
      * traffic.
      */
-    public void setComparedOnly(Collection<String> taps, boolean comparedOnly) {
+    public void setPassOnlyComparedTraffic(Collection<String> taps, boolean comparedOnly) {
         lock.lock();
         try {
             var tapsToChange =
@@ -279,7 +279,7 @@ public final class PacketFilter {
     }
 
     /** Sets the IPv6 rule that applies whenever the tap is in compared-only mode. */
-    public void setIpv6(String tap, Ipv6Rule rule) {
+    public void setIpv6Rule(String tap, Ipv6Rule rule) {
         lock.lock();
         try {
             var previousRule = ipv6Rules.getOrDefault(tap, Ipv6Rule.DROP);
@@ -309,7 +309,7 @@ public final class PacketFilter {
             return;
         }
         extendDeadlines(taps, deadline);
-        if (!renew()) {
+        if (!renewKernelTimeouts()) {
             throw new HypervisorException("Timed out opening the VM's packet filter.", true);
         }
     }
@@ -321,7 +321,7 @@ public final class PacketFilter {
         }
         extendDeadlines(taps, deadline);
         if (renewalRequested.compareAndSet(false, true)) {
-            RENEWAL_EXECUTOR.execute(this::renew);
+            RENEWAL_EXECUTOR.execute(this::renewKernelTimeouts);
         }
     }
 
@@ -340,23 +340,23 @@ public final class PacketFilter {
      * timeout is shortened by an allowance for the duration of the update. The allowance grows
      * under load.
      */
-    private boolean renew() {
+    private boolean renewKernelTimeouts() {
         lock.lock();
         try {
             renewalRequested.set(false);
             for (var attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
                 var startNanos = BootClock.nanos();
-                var allowance = kernelDelay.allowance(latestDeadline() - startNanos);
-                var timeouts = timeoutsMillis(startNanos, allowance);
+                var allowanceNanos = delayEstimator.allowance(latestDeadline() - startNanos);
+                var timeouts = timeoutsMillis(startNanos, allowanceNanos);
                 if (timeouts.isEmpty()) {
                     return false;
                 }
                 var problem = openSet.renew(timeouts);
-                var duration = BootClock.nanos() - startNanos;
-                kernelDelay.recordDuration(duration);
+                var durationNanos = BootClock.nanos() - startNanos;
+                delayEstimator.recordDuration(durationNanos);
                 // The kernel starts the timeouts at some point during the update. If the update
                 // took longer than the allowance, a tap might stay open past its deadline.
-                if (problem.isEmpty() && duration <= allowance) {
+                if (problem.isEmpty() && durationNanos <= allowanceNanos) {
                     return true;
                 }
                 problem.ifPresent(this::rebuild);
@@ -383,10 +383,10 @@ public final class PacketFilter {
         return deadlines.values().stream().mapToLong(Long::longValue).max().orElse(MUTED);
     }
 
-    private Map<String, Long> timeoutsMillis(long now, long allowance) {
+    private Map<String, Long> timeoutsMillis(long now, long allowanceNanos) {
         var timeouts = new HashMap<String, Long>();
         deadlines.forEach((tap, deadline) -> {
-            var millis = (deadline - allowance - now) / NANOS_PER_MILLI;
+            var millis = (deadline - allowanceNanos - now) / NANOS_PER_MILLI;
             if (millis > 0) {
                 timeouts.put(tap, millis);
             }
@@ -435,8 +435,8 @@ public final class PacketFilter {
      * Removes the filter from the taps. Call this only after the taps are deleted or no process can
      * send through them.
      */
-    public void release(Collection<String> taps) {
-        cancelCloseAtExit(taps);
+    public void uninstall(Collection<String> taps) {
+        cancelCloseTapsAtExit(taps);
         lock.lock();
         try {
             for (var tap : taps) {
@@ -454,7 +454,7 @@ public final class PacketFilter {
     }
 
     public void destroy() {
-        cancelCloseAtExit(exitHooks.keySet());
+        cancelCloseTapsAtExit(exitHooks.keySet());
         lock.lock();
         try {
             deadlines.clear();

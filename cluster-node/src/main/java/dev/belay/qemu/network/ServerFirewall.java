@@ -30,7 +30,7 @@ public final class ServerFirewall {
     private String rules = "";
 
     /** Caches results for the current rules, because each VM is checked every second. */
-    private final Map<Set<String>, List<String>> blockingTablesByBridges = new HashMap<>();
+    private final Map<Set<String>, List<String>> cachedTablesByBridges = new HashMap<>();
 
     private long nextRefreshNanos = System.nanoTime();
 
@@ -70,11 +70,11 @@ public final class ServerFirewall {
         if (startNanos - nextRefreshNanos >= 0) {
             var result = listRuleset();
             rules = result.isSuccess() ? result.output() : "";
-            blockingTablesByBridges.clear();
+            cachedTablesByBridges.clear();
             nextRefreshNanos =
                     startNanos + REFRESH_INTERVAL_FACTOR * (System.nanoTime() - startNanos);
         }
-        return blockingTablesByBridges.computeIfAbsent(
+        return cachedTablesByBridges.computeIfAbsent(
                 bridges, key -> ForwardRules.findBlockingTables(rules, key));
     }
 }

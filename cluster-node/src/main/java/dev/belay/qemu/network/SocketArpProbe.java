@@ -23,10 +23,10 @@ public final class SocketArpProbe implements ArpProbe {
     private static final int OPERATION_OFFSET = 20;
     private static final int SENDER_IP_OFFSET = 28;
 
-    private static final int LOAD_INT = 0x20;
-    private static final int LOAD_SHORT = 0x28;
-    private static final int JUMP_IF_EQUAL = 0x15;
-    private static final int RETURN = 0x06;
+    private static final int BPF_LOAD_INT = 0x20;
+    private static final int BPF_LOAD_SHORT = 0x28;
+    private static final int BPF_JUMP_IF_EQUAL = 0x15;
+    private static final int BPF_RETURN = 0x06;
 
     /** Zero would mean no timeout. */
     private static final Duration MIN_TIMEOUT = Duration.ofNanos(1000);
@@ -38,13 +38,13 @@ public final class SocketArpProbe implements ArpProbe {
     }
 
     /** Sends the request in the calling thread's namespace, and does not wait for a reply. */
-    public static ArpProbe send(Link device, Inet4Address address) throws IOException {
+    public static ArpProbe send(Link device, Inet4Address targetIp) throws IOException {
         var socket = KernelSocket.open(AF_PACKET, 0);
         try {
-            socket.attachFilter(replyFilter(address));
+            socket.attachFilter(replyFilter(targetIp));
             socket.setReceiveTimeout(MIN_TIMEOUT);
             socket.bind(socketAddress(device, ETH_P_ALL));
-            socket.send(requestFrame(device, address), 0, socketAddress(device, (short) ETH_P_ARP));
+            socket.send(requestFrame(device, targetIp), 0, socketAddress(device, (short) ETH_P_ARP));
             return new SocketArpProbe(socket);
         } catch (IOException | RuntimeException e) {
             socket.close();
@@ -70,21 +70,21 @@ public final class SocketArpProbe implements ArpProbe {
      * Returns a BPF program that accepts only ARP replies from the address, so that other traffic
      * cannot fill the socket's buffer.
      */
-    private static long[] replyFilter(Inet4Address address) {
+    private static long[] replyFilter(Inet4Address targetIp) {
         return new long[] {
-            instruction(LOAD_SHORT, 0, 0, ETHERTYPE_OFFSET),
-            instruction(JUMP_IF_EQUAL, 0, 5, ETH_P_ARP),
-            instruction(LOAD_SHORT, 0, 0, OPERATION_OFFSET),
-            instruction(JUMP_IF_EQUAL, 0, 3, ARP_REPLY),
-            instruction(LOAD_INT, 0, 0, SENDER_IP_OFFSET),
-            instruction(JUMP_IF_EQUAL, 0, 1, ByteBuffer.wrap(address.getAddress()).getInt()),
-            instruction(RETURN, 0, 0, FRAME_BYTES),
-            instruction(RETURN, 0, 0, 0)
+            instruction(BPF_LOAD_SHORT, 0, 0, ETHERTYPE_OFFSET),
+            instruction(BPF_JUMP_IF_EQUAL, 0, 5, ETH_P_ARP),
+            instruction(BPF_LOAD_SHORT, 0, 0, OPERATION_OFFSET),
+            instruction(BPF_JUMP_IF_EQUAL, 0, 3, ARP_REPLY),
+            instruction(BPF_LOAD_INT, 0, 0, SENDER_IP_OFFSET),
+            instruction(BPF_JUMP_IF_EQUAL, 0, 1, ByteBuffer.wrap(targetIp.getAddress()).getInt()),
+            instruction(BPF_RETURN, 0, 0, FRAME_BYTES),
+            instruction(BPF_RETURN, 0, 0, 0)
         };
     }
 
-    private static ByteBuffer requestFrame(Link device, Inet4Address address) {
-        var mac = HexFormat.ofDelimiter(":").parseHex(device.address());
+    private static ByteBuffer requestFrame(Link device, Inet4Address targetIp) {
+        var mac = HexFormat.ofDelimiter(":").parseHex(device.macAddress());
         return ByteBuffer.allocate(FRAME_BYTES)
                 // The broadcast address.
                 .putShort((short) -1)
@@ -99,7 +99,7 @@ public final class SocketArpProbe implements ArpProbe {
                 .put(mac)
                 .putInt(0)
                 .put(new byte[6])
-                .put(address.getAddress())
+                .put(targetIp.getAddress())
                 .clear();
     }
 

@@ -34,7 +34,7 @@ public record TapNames(String nodeHash) {
         return PREFIX + nodeHash;
     }
 
-    public String table() {
+    public String filterTableName() {
         return "belay_" + nodeHash;
     }
 
@@ -42,13 +42,13 @@ public record TapNames(String nodeHash) {
      * Returns the name of a NIC's tap. Every run of the VM uses the same name, because the old tap
      * is deleted before the VM starts again.
      */
-    public String tap(VmName vm, int nic) {
-        return prefix() + hash(vm.value(), 6) + "." + nic;
+    public String tap(VmName vm, int nicIndex) {
+        return prefix() + hash(vm.value(), 6) + "." + nicIndex;
     }
 
     public List<String> taps(VmSpec spec) {
         return IntStream.range(0, spec.nics().size())
-                .mapToObj(nic -> tap(spec.name(), nic))
+                .mapToObj(nicIndex -> tap(spec.name(), nicIndex))
                 .toList();
     }
 
@@ -72,7 +72,7 @@ public record TapNames(String nodeHash) {
      * Returns the name of the local end of the tunnel through which local guests use another
      * server's uplink.
      */
-    public String borrowerTunnel(String bridge) {
+    public String uplinkBorrowerTunnel(String bridge) {
         return prefix() + "t" + hash(bridge, 6);
     }
 
@@ -80,8 +80,8 @@ public record TapNames(String nodeHash) {
      * Returns the name of the local end of the tunnel through which another server's guests use the
      * local bridge.
      */
-    public String lenderTunnel(String bridge, ServerName borrower) {
-        return prefix() + "l" + hash(bridge + " " + borrower, 6);
+    public String uplinkLenderTunnel(String bridge, ServerName uplinkBorrower) {
+        return prefix() + "l" + hash(bridge + " " + uplinkBorrower, 6);
     }
 
     private static String hash(String text, int length) {

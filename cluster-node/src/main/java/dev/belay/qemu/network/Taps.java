@@ -38,8 +38,8 @@ public final class Taps {
     private static final short INT_ATTRIBUTE_BYTES = 8;
 
     private static final int LINK_MESSAGE_BYTES = Netlink.HEADER_BYTES + 16;
-    private static final int NO_SUCH_DEVICE = 19;
-    private static final int TIMED_OUT = 110;
+    private static final int ENODEV = 19;
+    private static final int ETIMEDOUT = 110;
     private static final Path INTERFACES_DIR = Path.of("/sys/class/net");
 
     /**
@@ -75,7 +75,7 @@ public final class Taps {
                                         .formatted(
                                                 tap,
                                                 HexFormat.ofDelimiter(":")
-                                                        .formatHex(macAddress(tap)),
+                                                        .formatHex(portMacAddress(tap)),
                                                 forConfinedQemu
                                                         ? " group " + ConfinementSettings.GROUP_ID
                                                         : ""))
@@ -88,7 +88,7 @@ public final class Taps {
      * by default a bridge takes the lowest address among its ports, and the server's address must
      * not change.
      */
-    public static byte[] macAddress(String port) {
+    public static byte[] portMacAddress(String port) {
         return ByteBuffer.allocate(6).putShort((short) 0xfe00).putInt(port.hashCode()).array();
     }
 
@@ -110,13 +110,13 @@ public final class Taps {
         try {
             var error =
                     sendRequest(
-                            linkMessage(RTM_SETLINK, index(tap), 2 * INT_ATTRIBUTE_BYTES)
+                            linkMessage(RTM_SETLINK, deviceIndex(tap), 2 * INT_ATTRIBUTE_BYTES)
                                     .putShort(INT_ATTRIBUTE_BYTES)
                                     .putShort(IFLA_MTU)
                                     .putInt(mtu(bridge))
                                     .putShort(INT_ATTRIBUTE_BYTES)
                                     .putShort(IFLA_MASTER)
-                                    .putInt(index(bridge)));
+                                    .putInt(deviceIndex(bridge)));
             if (error != 0) {
                 throw new IOException("the kernel rejected the change, error " + error);
             }
@@ -161,21 +161,21 @@ public final class Taps {
         });
         try {
             return Await.result(
-                    reply.completeOnTimeout(TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
+                    reply.completeOnTimeout(ETIMEDOUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS));
         } catch (UncheckedIOException e) {
             throw e.getCause();
         }
     }
 
-    public static int index(String device) throws IOException {
-        return readIntAttribute(device, "ifindex");
+    public static int deviceIndex(String device) throws IOException {
+        return readSysfsInt(device, "ifindex");
     }
 
     static int mtu(String device) throws IOException {
-        return readIntAttribute(device, "mtu");
+        return readSysfsInt(device, "mtu");
     }
 
-    private static int readIntAttribute(String device, String attribute) throws IOException {
+    private static int readSysfsInt(String device, String attribute) throws IOException {
         return Integer.parseInt(
                 Files.readString(INTERFACES_DIR.resolve(device).resolve(attribute)).strip());
     }
@@ -220,8 +220,8 @@ public final class Taps {
                         taps.stream());
         for (var device : devices.toList()) {
             try {
-                var error = sendRequest(linkMessage(RTM_DELLINK, index(device), 0));
-                if (error != 0 && error != NO_SUCH_DEVICE) {
+                var error = sendRequest(linkMessage(RTM_DELLINK, deviceIndex(device), 0));
+                if (error != 0 && error != ENODEV) {
                     throw new IOException("the kernel rejected the change, error " + error);
                 }
             } catch (NoSuchFileException e) {
@@ -234,7 +234,7 @@ public final class Taps {
 
     public static boolean existsForConfinedQemu(String tap) {
         try {
-            return readIntAttribute(tap, "group") == ConfinementSettings.GROUP_ID;
+            return readSysfsInt(tap, "group") == ConfinementSettings.GROUP_ID;
         } catch (IOException _) {
             return false;
         }

@@ -33,7 +33,7 @@ public final class VlanPort {
             "type bridge vlan_filtering 1 vlan_default_pvid 0 mcast_snooping 0";
 
     private static final String PROBE_BRIDGE = "blyvlanprobe";
-    private static boolean isSupported;
+    private static boolean supportConfirmed;
 
     private VlanPort() {}
 
@@ -71,7 +71,7 @@ public final class VlanPort {
         if (nic.vlan().isEmpty()) {
             return;
         }
-        run(
+        runBatchOrThrow(
                 "ip",
                 nic,
                 """
@@ -92,8 +92,8 @@ public final class VlanPort {
                                 mtu(nic),
                                 BRIDGE_OPTIONS,
                                 HexFormat.ofDelimiter(":")
-                                        .formatHex(Taps.macAddress(outerEnd(tap)))));
-        run(
+                                        .formatHex(Taps.portMacAddress(outerEnd(tap)))));
+        runBatchOrThrow(
                 "bridge",
                 nic,
                 "vlan add dev %1$s vid %3$d pvid untagged\nvlan add dev %2$s vid %3$d\n"
@@ -115,7 +115,7 @@ public final class VlanPort {
      */
     static void allowOnBridge(String tap, NicSpec nic) {
         if (nic.vlan().isPresent() && isVlanAware(nic.bridge())) {
-            run(
+            runBatchOrThrow(
                     "bridge",
                     nic,
                     "vlan add dev %s vid %d\n".formatted(outerEnd(tap), nic.vlan().get()));
@@ -154,16 +154,16 @@ public final class VlanPort {
     }
 
     private static synchronized boolean isSupported() {
-        if (!isSupported) {
+        if (!supportConfirmed) {
             Taps.delete(List.of(PROBE_BRIDGE));
-            isSupported =
+            supportConfirmed =
                     runBatch(
                                     "ip",
                                     "link add name %1$s %2$s\nlink del %1$s\n"
                                             .formatted(PROBE_BRIDGE, BRIDGE_OPTIONS))
                             .isSuccess();
         }
-        return isSupported;
+        return supportConfirmed;
     }
 
     private static List<String> readLines(Path file) {
@@ -175,7 +175,7 @@ public final class VlanPort {
         }
     }
 
-    private static void run(String program, NicSpec nic, String commands) {
+    private static void runBatchOrThrow(String program, NicSpec nic, String commands) {
         var result = runBatch(program, commands);
         if (!result.isSuccess()) {
             throw new HypervisorException(

@@ -10,7 +10,7 @@ import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.ChecksumExchangeFile;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.StorageDaemon;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncTicket;
 import java.io.IOException;
@@ -64,26 +64,26 @@ public final class ChecksumProvider {
      *
      * @param exporterQmp the QMP connection to the process that exports the disks
      */
-    public static void offer(
+    public static void offerForSync(
             QemuSettings settings, Replica replica, PairQmp exporterQmp, PairPurpose purpose) {
         try {
             var spec = replica.spec();
             boolean hasData = false;
-            long bytes = 0;
+            long totalBytes = 0;
             for (var diskIndex : spec.mirroredDiskIndexes()) {
-                hasData |= !DiskChecksums.isEmpty(diskFile(settings, replica, diskIndex));
-                bytes += Files.size(diskFile(settings, replica, diskIndex));
+                hasData |= !DiskChecksums.hasOnlyHoles(diskFile(settings, replica, diskIndex));
+                totalBytes += Files.size(diskFile(settings, replica, diskIndex));
             }
-            if (BulkQueue.isLarge(bytes, BulkQueue.Urgency.RESYNC)) {
-                var ticket = SyncTicket.of(INCOMING_SYNCS, spec, purpose);
-                startOffer(settings, replica, exporterQmp, hasData, Optional.of(ticket));
+            if (BulkQueue.isLarge(totalBytes, BulkQueue.Urgency.RESYNC)) {
+                var queueTicket = SyncTicket.of(INCOMING_SYNCS, spec, purpose);
+                startOfferingChecksums(settings, replica, exporterQmp, hasData, Optional.of(queueTicket));
             } else if (hasData) {
-                startOffer(settings, replica, exporterQmp, true, Optional.empty());
+                startOfferingChecksums(settings, replica, exporterQmp, true, Optional.empty());
             }
         } catch (IOException | RuntimeException e) {
             log.warn(
                     "{} cannot provide disk checksums and will get a full sync",
-                    replica.runRight(),
+                    replica.replicaId(),
                     e);
         }
     }
@@ -94,11 +94,11 @@ public final class ChecksumProvider {
         var replica = member.replica();
         // End any offer that is left from the initial sync. The previous node process may have
         // started it.
-        if (member.state().address().isMirror()) {
+        if (member.state().secondaryAddress().isMirror()) {
             member.onSyncCompleted();
         }
         var diskIndexes = replica.spec().mirroredDiskIndexes();
-        var firstExchangePath = replica.files().checksums(diskIndexes.getFirst());
+        var firstExchangePath = replica.files().checksumFile(diskIndexes.getFirst());
         if (!Await.until(
                 settings.timeout(),
                 () ->
@@ -109,19 +109,19 @@ public final class ChecksumProvider {
         if (ACTIVE_OFFERS.contains(firstExchangePath)) {
             return;
         }
-        endOffer(replica);
+        stopOfferingChecksums(replica);
         var exporterQmp =
-                member.state().address().isMirror() ? replica.storageQmp() : member.qmp().client();
+                member.state().secondaryAddress().isMirror() ? replica.storageQmp() : member.qmp().client();
         for (var diskIndex : diskIndexes) {
             new StorageDaemon(settings, exporterQmp)
                     .removeExport(
-                            PairCommand.checksumExportName(diskIndex),
-                            List.of(PairCommand.checksumExportName(diskIndex)));
+                            PairQemuArguments.checksumExportName(diskIndex),
+                            List.of(PairQemuArguments.checksumExportName(diskIndex)));
         }
-        startOffer(
+        startOfferingChecksums(
                 settings,
                 replica,
-                new PairQmp(replica.runRight(), () -> exporterQmp),
+                new PairQmp(replica.replicaId(), () -> exporterQmp),
                 true,
                 Optional.empty());
     }
@@ -129,21 +129,21 @@ public final class ChecksumProvider {
     private static Path diskFile(QemuSettings settings, Replica replica, int diskIndex) {
         var spec = replica.spec();
         return new DiskFiles(settings)
-                .file(spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch());
+                .file(spec.name(), spec.disks().get(diskIndex), replica.replicaId().epoch());
     }
 
-    private static void startOffer(
+    private static void startOfferingChecksums(
             QemuSettings settings,
             Replica replica,
             PairQmp exporterQmp,
             boolean allowComparison,
-            Optional<SyncTicket> ticket)
+            Optional<SyncTicket> queueTicket)
             throws IOException {
         var offeredDisks = new ArrayList<OfferedDisk>();
         try {
             for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
                 var diskFile = diskFile(settings, replica, diskIndex);
-                var exchangePath = replica.files().checksums(diskIndex);
+                var exchangePath = replica.files().checksumFile(diskIndex);
                 // A size of zero disables the comparison, because the primary requires equal sizes.
                 long size = allowComparison ? Files.size(diskFile) : 0;
                 offeredDisks.add(
@@ -152,25 +152,25 @@ public final class ChecksumProvider {
                                 exchangePath,
                                 ChecksumExchangeFile.create(exchangePath, size),
                                 size));
-                exporterQmp.exportFile(PairCommand.checksumExportName(diskIndex), exchangePath);
+                exporterQmp.exportFile(PairQemuArguments.checksumExportName(diskIndex), exchangePath);
             }
-            if (ticket.isPresent()) {
-                offeredDisks.getFirst().exchangeFile.writeQueued(offeredDisks.getFirst().size);
+            if (queueTicket.isPresent()) {
+                offeredDisks.getFirst().exchangeFile.writeQueuedStatus(offeredDisks.getFirst().size);
             }
         } catch (IOException | RuntimeException e) {
             close(offeredDisks);
-            endOffer(replica);
+            stopOfferingChecksums(replica);
             throw e;
         }
         ACTIVE_OFFERS.add(offeredDisks.getFirst().exchangePath);
-        Threads.daemon("sums-" + replica.runRight().vm())
-                .start(() -> serve(replica, offeredDisks, ticket));
+        Threads.daemon("sums-" + replica.replicaId().vm())
+                .start(() -> serve(replica, offeredDisks, queueTicket));
     }
 
-    private static void awaitAdmission(SyncTicket ticket, OfferedDisk firstDisk)
+    private static void awaitQueueSlot(SyncTicket queueTicket, OfferedDisk firstDisk)
             throws IOException {
         try {
-            ticket.await(_ -> {
+            queueTicket.awaitSlot(_ -> {
                 try {
                     // A primary that runs an older Belay version sends its request without waiting
                     // in the queue.
@@ -178,7 +178,7 @@ public final class ChecksumProvider {
                             || firstDisk.exchangeFile.readRequestId() != 0) {
                         throw new CancellationException();
                     }
-                    firstDisk.exchangeFile.writeQueued(firstDisk.size);
+                    firstDisk.exchangeFile.writeQueuedStatus(firstDisk.size);
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
@@ -190,12 +190,12 @@ public final class ChecksumProvider {
     }
 
     private static void serve(
-            Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> ticket) {
+            Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> queueTicket) {
         var servedRequestIds = new long[offeredDisks.size()];
         boolean hasServedRequest = false;
         try {
-            if (ticket.isPresent()) {
-                awaitAdmission(ticket.get(), offeredDisks.getFirst());
+            if (queueTicket.isPresent()) {
+                awaitQueueSlot(queueTicket.get(), offeredDisks.getFirst());
             }
             while (Await.sleepMillis(
                             hasServedRequest && servedRequestIds[0] == 0
@@ -215,11 +215,11 @@ public final class ChecksumProvider {
                 }
             }
         } catch (IOException e) {
-            log.warn("Stopped providing checksums for {}", replica.runRight(), e);
+            log.warn("Stopped providing checksums for {}", replica.replicaId(), e);
         } finally {
-            ticket.ifPresent(SyncTicket::close);
+            queueTicket.ifPresent(SyncTicket::close);
             close(offeredDisks);
-            endOffer(replica);
+            stopOfferingChecksums(replica);
             ACTIVE_OFFERS.remove(offeredDisks.getFirst().exchangePath);
         }
     }
@@ -262,9 +262,9 @@ public final class ChecksumProvider {
     }
 
     /** Ends the offer. Call this once the disks are synced or no more requests can arrive. */
-    static void endOffer(Replica replica) {
+    static void stopOfferingChecksums(Replica replica) {
         for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
-            var exchangePath = replica.files().checksums(diskIndex);
+            var exchangePath = replica.files().checksumFile(diskIndex);
             if (Files.exists(exchangePath)) {
                 // Truncate to free the memory-backed file, because the exporting process keeps it
                 // open.

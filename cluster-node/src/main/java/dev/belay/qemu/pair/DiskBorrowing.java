@@ -6,7 +6,7 @@ import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.QuorumChildReplacer;
@@ -41,19 +41,19 @@ final class DiskBorrowing {
         this.replica = member.replica();
         this.qmp = member.qmp().withTimeout(STUCK_TIMEOUT);
         this.manifest = replica.manifest();
-        this.localEpoch = replica.runRight().epoch();
+        this.localEpoch = replica.replicaId().epoch();
         this.mirrorEpoch = member.state().peer().epoch();
         this.diskIndexes = manifest.spec().mirroredDiskIndexes();
     }
 
     /** Performs the switch. This method can be retried after a failure. */
-    void run(DiskCopyFiles diskCopies) throws IOException {
+    void switchToMirror(DiskCopyFiles diskCopies) throws IOException {
         boolean usesFastPath = manifest.spec().usesFastPath();
         // If this process has just restarted, it may still be connecting to QEMU, or be unable to
         // connect because QEMU is stuck.
         boolean _ = Await.until(STUCK_TIMEOUT, () -> !usesFastPath || replica.qmp() != null);
         try {
-            switchDisks();
+            switchAllDisks();
         } catch (QmpException e) {
             // Unlike an NBD request, a file request cannot be canceled, so a hung local disk leaves
             // QEMU stuck.
@@ -68,52 +68,52 @@ final class DiskBorrowing {
         }
     }
 
-    private void switchDisks() throws IOException {
+    private void switchAllDisks() throws IOException {
         // Closing the connections makes pending local writes fail, which pauses the guest. An idle
         // guest needs the explicit "stop" command.
-        qmp.yank(instance -> isLocalNode(instance.path("node-name").asText()));
+        qmp.yank(instance -> isLocalBlockNode(instance.path("node-name").asText()));
         qmp.run("stop");
         for (var diskIndex : diskIndexes) {
-            borrow(diskIndex, qmp.nodes());
+            switchDisk(diskIndex, qmp.blockNodes());
         }
         member.transitionTo(PairState.Stage.BORROWING);
         qmp.run("cont");
         replica.abandonLocalDisks();
         for (var diskIndex : diskIndexes) {
-            qmp.deleteNodes(PairCommand.primaryNodeNames(diskIndex, mirrorEpoch));
-            qmp.deleteNodes(List.of(QemuCommand.localCopyName(diskIndex, localEpoch)));
+            qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, mirrorEpoch));
+            qmp.deleteBlockNodes(List.of(QemuCommand.localCopyName(diskIndex, localEpoch)));
         }
     }
 
-    private boolean isLocalNode(String node) {
+    private boolean isLocalBlockNode(String node) {
         return diskIndexes.stream()
                 .anyMatch(diskIndex ->
-                        node.equals(PairCommand.localNodeName(diskIndex, mirrorEpoch))
+                        node.equals(PairQemuArguments.localNodeName(diskIndex, mirrorEpoch))
                                 || node.equals(QemuCommand.localCopyName(diskIndex, localEpoch)));
     }
 
-    private void borrow(int diskIndex, Map<String, Map<String, String>> nodes) {
-        var borrowedNode = PairCommand.borrowedNodeName(diskIndex, mirrorEpoch);
-        if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
-                .containsValue(borrowedNode)) {
+    private void switchDisk(int diskIndex, Map<String, Map<String, String>> blockNodes) {
+        var borrowedDiskNode = PairQemuArguments.borrowedDiskNodeName(diskIndex, mirrorEpoch);
+        if (blockNodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
+                .containsValue(borrowedDiskNode)) {
             return;
         }
-        if (!nodes.containsKey(borrowedNode)) {
+        if (!blockNodes.containsKey(borrowedDiskNode)) {
             qmp.run(
                     "blockdev-add",
-                    PairCommand.mirrorNode(
-                            borrowedNode,
+                    PairQemuArguments.mirrorNode(
+                            borrowedDiskNode,
                             manifest,
                             diskIndex,
                             mirrorEpoch,
-                            member.state().address()));
+                            member.state().secondaryAddress()));
         }
         QuorumChildReplacer.replaceLostChild(
                 qmp,
                 diskIndex,
                 mirrorEpoch,
-                nodes,
-                PairCommand.localNodeName(diskIndex, mirrorEpoch)::equals);
-        qmp.reopen(diskIndex, borrowedNode);
+                blockNodes,
+                PairQemuArguments.localNodeName(diskIndex, mirrorEpoch)::equals);
+        qmp.switchDiskTo(diskIndex, borrowedDiskNode);
     }
 }

@@ -12,7 +12,7 @@ import dev.belay.qemu.mirror.PeerChecksumClient;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replication.CopyTimeEstimator;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncProgressTracker;
 import dev.belay.qemu.replication.SyncTicket;
@@ -55,7 +55,7 @@ public final class DiskVerification {
     private final PairMember member;
     private final Manifest manifest;
     private final BooleanSupplier isCanceled;
-    private Map<Integer, ChunkSet> suspectChunks = Map.of();
+    private Map<Integer, ChunkSet> mismatchedChunks = Map.of();
 
     public DiskVerification(QemuSettings settings, PairMember member, BooleanSupplier isCanceled) {
         this.settings = settings;
@@ -77,7 +77,7 @@ public final class DiskVerification {
                                                         percent.get(),
                                                         transfer.bytes(),
                                                         transfer.totalBytes())));
-        try (var ticket = SyncTicket.forVerification(queue, manifest.spec())) {
+        try (var queueTicket = SyncTicket.forVerification(queue, manifest.spec())) {
             return compare(
                     new SyncProgressTracker(
                             SyncStage.MIRROR,
@@ -85,22 +85,22 @@ public final class DiskVerification {
                             new SyncContext(
                                     (_, percentDone) -> percent.set(percentDone),
                                     estimator,
-                                    ticket),
+                                    queueTicket),
                             0));
         }
     }
 
     private Map<String, Long> compare(SyncProgressTracker progress) throws IOException {
-        progress.awaitAdmission(this::checkNotAborted);
-        var checksums = new PeerChecksumClient(settings, manifest, member.state().address());
-        checksums.requestChecksums();
-        try (Closeable _ = checksums::cancelRequest) {
-            suspectChunks =
-                    checksums.findDifferences(
+        progress.awaitLocalTransferSlot(this::checkNotAborted);
+        var checksumClient = new PeerChecksumClient(settings, manifest, member.state().secondaryAddress());
+        checksumClient.requestChecksums();
+        try (Closeable _ = checksumClient::cancelRequest) {
+            mismatchedChunks =
+                    checksumClient.findDifferences(
                             progress, CHECKSUM_PHASE_PERCENT, this::checkNotAborted);
         }
         var differingBytesByDisk = new LinkedHashMap<String, Long>();
-        for (var disk : suspectChunks.entrySet()) {
+        for (var disk : mismatchedChunks.entrySet()) {
             differingBytesByDisk.put(
                     manifest.spec().disks().get(disk.getKey()).name(),
                     countDifferingBytes(disk.getKey(), disk.getValue(), progress));
@@ -124,7 +124,7 @@ public final class DiskVerification {
                                 settings.nbdAddress(),
                                 manifest.nbdPort(),
                                 QemuCommand.exportName(
-                                        manifest.spec(), diskIndex, manifest.runRight().epoch()));
+                                        manifest.spec(), diskIndex, manifest.replicaId().epoch()));
                 var peer = member.openPeerDisk(diskIndex)) {
             for (var ranges = chunks.ranges().iterator(); ranges.hasNext(); ) {
                 var range = ranges.next();
@@ -133,7 +133,7 @@ public final class DiskVerification {
                         offset += READ_BYTES) {
                     checkNotAborted();
                     int length = (int) Math.min(READ_BYTES, range.end() - offset);
-                    long sectors = differingSectors(local, peer, offset, length);
+                    long sectors = countDifferingSectors(local, peer, offset, length);
                     checkedBytes += length;
                     progress.recordProgress(checkedBytes, totalBytes - checkedBytes);
                     differingBytes += sectors * SECTOR_BYTES;
@@ -144,13 +144,13 @@ public final class DiskVerification {
         return differingBytes;
     }
 
-    private int differingSectors(NbdClient local, NbdClient peer, long offset, int length)
+    private int countDifferingSectors(NbdClient local, NbdClient peer, long offset, int length)
             throws IOException {
         var localData = local.read(offset, length);
         byte[] peerData;
         try {
             peerData = peer.read(offset, length);
-        } catch (NbdClient.DiskError _) {
+        } catch (NbdClient.DiskErrorException _) {
             // Count an unreadable sector as different, because a rewrite may fix it.
             return 1;
         }
@@ -181,8 +181,8 @@ public final class DiskVerification {
      * subsequent resync repairs the differences. Must run on the VM's work queue.
      */
     public void markPeerOutdated() {
-        markDifferences();
-        member.peerLoss().onPeerLost("verification found that its disk copy differs");
+        markMismatchedChunksDirty();
+        member.peerLossHandler().onPeerLost("verification found that its disk copy differs");
     }
 
     /**
@@ -190,11 +190,11 @@ public final class DiskVerification {
      * guest that migrates to the peer would see its data change. Must run on the VM's work queue.
      */
     public void recordDifferences() throws IOException {
-        markDifferences();
+        markMismatchedChunksDirty();
         Files.writeString(markerFile(member), "");
     }
 
-    private void markDifferences() {
+    private void markMismatchedChunksDirty() {
         checkNotAborted();
         var peerEpoch = member.state().peer().epoch();
         var comparison =
@@ -204,10 +204,10 @@ public final class DiskVerification {
                         member.qmp(),
                         peerEpoch,
                         manifest.spec().mirroredDiskIndexes());
-        suspectChunks.forEach((diskIndex, chunks) -> {
-            var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
-            member.qmp().addBitmap(quorum, PairCommand.diffBitmapName(peerEpoch));
-            comparison.markDirty(diskIndex, quorum, chunks, () -> {});
+        mismatchedChunks.forEach((diskIndex, chunks) -> {
+            var quorumBlockNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);
+            member.qmp().addBitmap(quorumBlockNode, PairQemuArguments.diffBitmapName(peerEpoch));
+            comparison.markDirty(diskIndex, quorumBlockNode, chunks, () -> {});
         });
     }
 

@@ -10,11 +10,11 @@ import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.ColoNicFilters;
 import dev.belay.qemu.lockstep.DirtyTrackingWorkaround;
-import dev.belay.qemu.lockstep.HeldIpv6;
+import dev.belay.qemu.lockstep.Ipv6HoldFilter;
 import dev.belay.qemu.migration.MemoryCopy;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairQmp.Command;
 import dev.belay.qemu.replication.SyncContext;
@@ -42,23 +42,23 @@ public final class LockstepSync {
     private final PairAddress peerAddress;
     private final Epoch secondaryEpoch;
     private final ColoNicFilters nicFilters;
-    private final HeldIpv6 heldIpv6;
+    private final Ipv6HoldFilter ipv6HoldFilter;
     private final int diskCount;
     private final DiskSyncJobs diskSync;
     private final MemoryCopy memoryCopy;
     private final DirtyTrackingWorkaround dirtyTrackingWorkaround;
-    private final Runnable checkAborted;
+    private final Runnable throwIfAborted;
     private final SyncContext context;
 
     public LockstepSync(
-            QemuSettings settings, PairMember member, Runnable checkAborted, SyncContext context) {
+            QemuSettings settings, PairMember member, Runnable throwIfAborted, SyncContext context) {
         var replica = member.replica();
         var state = member.state();
-        this.heldIpv6 = member.heldIpv6();
+        this.ipv6HoldFilter = member.ipv6HoldFilter();
         this.settings = settings;
         this.manifest = replica.manifest();
         this.qmp = member.qmp();
-        this.peerAddress = state.address();
+        this.peerAddress = state.secondaryAddress();
         this.secondaryEpoch = state.peer().epoch();
         this.nicFilters =
                 new ColoNicFilters(
@@ -66,7 +66,7 @@ public final class LockstepSync {
         this.diskCount = manifest.spec().disks().size();
         this.memoryCopy = new MemoryCopy(qmp, peerAddress, "x-colo");
         this.dirtyTrackingWorkaround = new DirtyTrackingWorkaround(qmp);
-        this.checkAborted = checkAborted;
+        this.throwIfAborted = throwIfAborted;
         this.context = context;
         this.diskSync =
                 new DiskSyncJobs(
@@ -75,23 +75,23 @@ public final class LockstepSync {
                         qmp,
                         secondaryEpoch,
                         manifest.spec().mirroredDiskIndexes(),
-                        diskIndex -> PairCommand.remoteNodeName(diskIndex, secondaryEpoch),
-                        (diskIndex, node) -> PairCommand.remoteNode(node, diskIndex, peerAddress));
+                        diskIndex -> PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch),
+                        (diskIndex, node) -> PairQemuArguments.remoteNode(node, diskIndex, peerAddress));
     }
 
     public List<Timing> run() throws IOException {
-        var laps = new LapTimer();
+        var lapTimer = new LapTimer();
         long memoryBytes = manifest.spec().memoryMiB() * QemuImg.MIB;
-        var progress = progressFor(SyncStage.DISKS, memoryBytes);
-        diskSync.start(peerAddress, progress, checkAborted);
-        laps.lap(diskSync.awaitReady(progress, checkAborted));
+        var progress = newProgressTracker(SyncStage.DISKS, memoryBytes);
+        diskSync.start(peerAddress, progress, throwIfAborted);
+        lapTimer.lap(diskSync.awaitReady(progress, throwIfAborted));
         connectNics();
         prepare();
         copyMemory();
-        laps.lap("copied the memory");
+        lapTimer.lap("copied the memory");
         enterLockstep();
-        laps.lap("paused the guest and established lockstep");
-        return laps.timings();
+        lapTimer.lap("paused the guest and established lockstep");
+        return lapTimer.timings();
     }
 
     private void connectNics() throws IOException {
@@ -100,7 +100,7 @@ public final class LockstepSync {
                 Await.until(
                         CONNECT_TIMEOUT,
                         () -> {
-                            checkHealthy();
+                            throwIfAbortedOrFailed();
                             return nicFilters.disconnectedChardevs().isEmpty();
                         });
         if (!connected) {
@@ -116,29 +116,29 @@ public final class LockstepSync {
      * step.
      */
     private void prepare() throws IOException {
-        heldIpv6.start();
+        ipv6HoldFilter.start();
         nicFilters.prepare();
         dirtyTrackingWorkaround.detectEmulation();
     }
 
     private void copyMemory() {
-        memoryCopy.run(
+        memoryCopy.copyUntilSwitchover(
                 QmpClient.arguments()
                         .put(
                                 "x-checkpoint-delay",
                                 settings.pairs()
                                         .initialCheckpointDelay(manifest.spec())
                                         .toMillis()),
-                progressFor(SyncStage.MEMORY, 0),
-                this::checkHealthy);
+                newProgressTracker(SyncStage.MEMORY, 0),
+                this::throwIfAbortedOrFailed);
     }
 
-    private void checkHealthy() {
-        checkAborted.run();
-        diskSync.check();
+    private void throwIfAbortedOrFailed() {
+        throwIfAborted.run();
+        diskSync.checkStatus();
     }
 
-    private SyncProgressTracker progressFor(SyncStage stage, long laterStageBytes) {
+    private SyncProgressTracker newProgressTracker(SyncStage stage, long laterStageBytes) {
         return new SyncProgressTracker(
                 stage, settings.pairs().stallTimeout(), context, laterStageBytes);
     }
@@ -154,52 +154,52 @@ public final class LockstepSync {
         nicFilters.activate();
         diskSync.removeBitmaps();
         diskSync.finish();
-        qmp.runAll(IntStream.range(0, diskCount).boxed().flatMap(this::replicateDiskCommands));
+        qmp.runAll(IntStream.range(0, diskCount).boxed().flatMap(this::diskReplicationCommands));
         context.reportProgress(SyncStage.LOCKSTEP, 50);
-        checkAborted.run();
+        throwIfAborted.run();
         dirtyTrackingWorkaround.rearmTracking();
         var established =
-                memoryCopy.finish("colo", settings.pairs().joinTimeout(), checkAborted)
+                memoryCopy.completeSwitchover("colo", settings.pairs().finalPauseTimeout(), throwIfAborted)
                         && Await.until(
-                                settings.pairs().joinTimeout(),
+                                settings.pairs().finalPauseTimeout(),
                                 () -> {
-                                    checkAborted.run();
-                                    return qmp.status().equals("running");
+                                    throwIfAborted.run();
+                                    return qmp.runState().equals("running");
                                 });
         if (!established) {
             throw new HypervisorException(
                     "lockstep was not established within "
-                            + settings.pairs().joinTimeout().toMillis()
+                            + settings.pairs().finalPauseTimeout().toMillis()
                             + " ms; QEMU reports '"
                             + qmp.migrationStatus()
                             + "' and '"
-                            + qmp.status()
+                            + qmp.runState()
                             + "'",
                     true);
         }
         context.reportProgress(SyncStage.LOCKSTEP, 100);
     }
 
-    private Stream<Command> replicateDiskCommands(int diskIndex) {
-        var quorum = PairCommand.quorumNodeName(diskIndex, secondaryEpoch);
-        var nodes =
+    private Stream<Command> diskReplicationCommands(int diskIndex) {
+        var quorumNodeName = PairQemuArguments.quorumNodeName(diskIndex, secondaryEpoch);
+        var blockNodes =
                 manifest.spec().disks().get(diskIndex).isTpm()
                         ? Stream.of(
-                                PairCommand.quorumNode(
+                                PairQemuArguments.quorumNode(
                                         diskIndex,
                                         secondaryEpoch,
-                                        PairCommand.remoteNodeName(diskIndex, secondaryEpoch)))
+                                        PairQemuArguments.remoteNodeName(diskIndex, secondaryEpoch)))
                         : Stream.of(
-                                PairCommand.replicationNode(diskIndex, secondaryEpoch),
-                                PairCommand.quorumNode(
+                                PairQemuArguments.replicationNode(diskIndex, secondaryEpoch),
+                                PairQemuArguments.quorumNode(
                                         diskIndex,
                                         secondaryEpoch,
-                                        PairCommand.replicationNodeName(
+                                        PairQemuArguments.replicationNodeName(
                                                 diskIndex, secondaryEpoch)));
         return Stream.of(
-                        nodes.map(node -> new Command("blockdev-add", node)),
-                        Stream.of(PairQmp.reopenCommand(diskIndex, quorum)),
-                        RollingBitmaps.createCommands(quorum))
+                        blockNodes.map(node -> new Command("blockdev-add", node)),
+                        Stream.of(PairQmp.reopenCommand(diskIndex, quorumNodeName)),
+                        RollingBitmaps.addBitmapCommands(quorumNodeName))
                 .flatMap(commands -> commands);
     }
 }

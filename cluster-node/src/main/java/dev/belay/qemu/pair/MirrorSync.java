@@ -8,7 +8,7 @@ import dev.belay.qemu.host.LapTimer;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.mirror.DiskSyncJobs;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.SyncContext;
 import dev.belay.qemu.replication.SyncProgressTracker;
@@ -30,10 +30,10 @@ public final class MirrorSync {
     private final Manifest manifest;
     private final PairMember member;
     private final PairQmp qmp;
-    private final PairAddress peerAddress;
+    private final PairAddress mirrorAddress;
     private final Epoch mirrorEpoch;
     private final List<Integer> diskIndexes;
-    private final Runnable checkAborted;
+    private final Runnable throwIfAborted;
     private final SyncContext context;
     private final DiskSyncJobs diskSync;
 
@@ -41,16 +41,16 @@ public final class MirrorSync {
             QemuSettings settings,
             Replica replica,
             PairMember member,
-            Runnable checkAborted,
+            Runnable throwIfAborted,
             SyncContext context) {
         this.settings = settings;
         this.manifest = replica.manifest();
         this.member = member;
         this.qmp = member.qmp();
-        this.peerAddress = member.state().address();
+        this.mirrorAddress = member.state().secondaryAddress();
         this.mirrorEpoch = member.state().peer().epoch();
         this.diskIndexes = manifest.spec().mirroredDiskIndexes();
-        this.checkAborted = checkAborted;
+        this.throwIfAborted = throwIfAborted;
         this.context = context;
         this.diskSync =
                 new DiskSyncJobs(
@@ -59,54 +59,54 @@ public final class MirrorSync {
                         qmp,
                         mirrorEpoch,
                         diskIndexes,
-                        diskIndex -> PairCommand.initialSyncNodeName(diskIndex, mirrorEpoch),
+                        diskIndex -> PairQemuArguments.initialSyncNodeName(diskIndex, mirrorEpoch),
                         (diskIndex, node) ->
-                                PairCommand.mirrorNode(
-                                        node, manifest, diskIndex, mirrorEpoch, peerAddress));
+                                PairQemuArguments.mirrorNode(
+                                        node, manifest, diskIndex, mirrorEpoch, mirrorAddress));
     }
 
     public List<Timing> run() {
-        var laps = new LapTimer();
+        var timer = new LapTimer();
         var progress =
                 new SyncProgressTracker(
                         SyncStage.MIRROR, settings.pairs().stallTimeout(), context, 0);
-        diskSync.start(peerAddress, progress, checkAborted);
-        laps.lap(diskSync.awaitReady(progress, checkAborted));
-        member.events().onReplicationStarting();
-        checkAborted.run();
+        diskSync.start(mirrorAddress, progress, throwIfAborted);
+        timer.lap(diskSync.awaitReady(progress, throwIfAborted));
+        member.eventHandler().onReplicationStarting();
+        throwIfAborted.run();
         for (var diskIndex : diskIndexes) {
             qmp.run(
                     "blockdev-add",
-                    PairCommand.mirrorNode(
-                            PairCommand.remoteNodeName(diskIndex, mirrorEpoch),
+                    PairQemuArguments.mirrorNode(
+                            PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch),
                             manifest,
                             diskIndex,
                             mirrorEpoch,
-                            peerAddress));
+                            mirrorAddress));
             qmp.run(
                     "blockdev-add",
-                    PairCommand.quorumNode(
+                    PairQemuArguments.quorumNode(
                             diskIndex,
                             mirrorEpoch,
-                            PairCommand.remoteNodeName(diskIndex, mirrorEpoch)));
+                            PairQemuArguments.remoteNodeName(diskIndex, mirrorEpoch)));
             qmp.runAll(
-                    RollingBitmaps.createCommands(
-                            PairCommand.quorumNodeName(diskIndex, mirrorEpoch)));
+                    RollingBitmaps.addBitmapCommands(
+                            PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch)));
         }
         diskSync.removeBitmaps();
         diskIndexes.forEach(diskIndex ->
-                qmp.reopen(diskIndex, PairCommand.quorumNodeName(diskIndex, mirrorEpoch)));
+                qmp.switchDiskTo(diskIndex, PairQemuArguments.quorumNodeName(diskIndex, mirrorEpoch)));
         diskSync.finish();
-        qmp.deleteNodes(
+        qmp.deleteBlockNodes(
                 diskIndexes.stream()
-                        .map(diskIndex -> PairCommand.initialSyncNodeName(diskIndex, mirrorEpoch))
+                        .map(diskIndex -> PairQemuArguments.initialSyncNodeName(diskIndex, mirrorEpoch))
                         .toList());
-        var status = qmp.status();
-        if (!status.equals("running")) {
+        var runState = qmp.runState();
+        if (!runState.equals("running")) {
             throw new HypervisorException(
-                    "the guest is not running; QEMU reports '" + status + "'", true);
+                    "the guest is not running; QEMU reports '" + runState + "'", true);
         }
-        laps.lap("started synchronous replication");
-        return laps.timings();
+        timer.lap("started synchronous replication");
+        return timer.timings();
     }
 }

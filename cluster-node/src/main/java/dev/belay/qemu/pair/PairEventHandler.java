@@ -20,7 +20,7 @@ public final class PairEventHandler implements PairListener {
     private static final Logger log = LoggerFactory.getLogger(PairEventHandler.class);
 
     private final PairMember member;
-    private final PeerLossHandler peerLoss;
+    private final PeerLossHandler peerLossHandler;
     private final RewriterFlusher rewriterFlusher;
 
     /**
@@ -38,9 +38,9 @@ public final class PairEventHandler implements PairListener {
     private volatile boolean replicationStarting;
     private volatile boolean localDiskFailed;
 
-    PairEventHandler(PairMember member, PeerLossHandler peerLoss) {
+    PairEventHandler(PairMember member, PeerLossHandler peerLossHandler) {
         this.member = member;
-        this.peerLoss = peerLoss;
+        this.peerLossHandler = peerLossHandler;
         this.rewriterFlusher = new RewriterFlusher(member.replica().taps());
     }
 
@@ -62,7 +62,7 @@ public final class PairEventHandler implements PairListener {
         switch (name) {
             case "COLO_EXIT" -> {
                 if (data.path("reason").asText().equals("error")) {
-                    peerLoss.onPeerLost("the checkpoint stream was interrupted");
+                    peerLossHandler.onPeerLost("the checkpoint stream was interrupted");
                 }
             }
             case "QUORUM_REPORT_BAD" -> onQuorumChildError(data);
@@ -82,25 +82,25 @@ public final class PairEventHandler implements PairListener {
 
     private void onQuorumChildError(JsonNode data) {
         var state = member.state();
-        var node = data.path("node-name").asText();
+        var blockNode = data.path("node-name").asText();
         var isRead = data.path("type").asText().equals("read");
-        if (node.startsWith("own")) {
+        if (blockNode.startsWith("own")) {
             if (isRead) {
                 log.warn(
                         "{}: disk read error ({} sectors starting at {})",
-                        member.replica().runRight(),
+                        member.replica().replicaId(),
                         data.path("sectors-count"),
                         data.path("sector-num"));
             }
             // In lockstep, a failed read cannot fall back to the peer's copy.
-            localDiskFailed |= !isRead || state.address().purpose() == PairPurpose.LOCKSTEP;
-        } else if (node.endsWith("." + state.peer().epoch())) {
+            localDiskFailed |= !isRead || state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP;
+        } else if (blockNode.endsWith("." + state.peer().epoch())) {
             throttledUntilNanos = System.nanoTime() + ERROR_THROTTLE_INTERVAL.toNanos();
             if (isRead) {
                 return;
             }
             var reason = data.path("error").asText("no reason given");
-            peerLoss.onPeerLost("a write to its disk failed (" + reason + ")");
+            peerLossHandler.onPeerLost("a write to its disk failed (" + reason + ")");
         }
     }
 
@@ -112,9 +112,9 @@ public final class PairEventHandler implements PairListener {
     @Override
     public boolean tryHandleMissedIoError() {
         var stage = member.state().stage();
-        if (stage == PairState.Stage.MIRRORED || isBorrowing()) {
+        if (stage == PairState.Stage.MIRRORED || isBorrowingMirrorDisks()) {
             Thread.ofVirtual()
-                    .name("try-" + member.replica().runRight().vm())
+                    .name("try-" + member.replica().replicaId().vm())
                     .start(() ->
                             member.qmp()
                                     .tryRun(
@@ -136,19 +136,19 @@ public final class PairEventHandler implements PairListener {
         if (state.isSecondary()) {
             return false;
         }
-        if (isBorrowing()) {
-            peerLoss.onPeerLost("a write to its disks failed");
+        if (isBorrowingMirrorDisks()) {
+            peerLossHandler.onPeerLost("a write to its disks failed");
             return true;
         }
-        boolean writesToBoth = replicationStarting || state.isJoined();
-        if (!peerLoss.isLeaving()
-                && !(writesToBoth && state.address().purpose() == PairPurpose.LOCKSTEP)) {
-            return peerLoss.tryAbsorbIoError() || tryRetryAfterThrottle();
+        boolean writesToBothCopies = replicationStarting || state.hasCompletedSync();
+        if (!peerLossHandler.isLeavingPair()
+                && !(writesToBothCopies && state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP)) {
+            return peerLossHandler.tryHandleIoErrorByUnpairing() || tryRetryAfterThrottle();
         }
-        if (localDiskFailed || !writesToBoth) {
+        if (localDiskFailed || !writesToBothCopies) {
             return false;
         }
-        peerLoss.onPeerLost("a write did not reach both disk copies");
+        peerLossHandler.onPeerLost("a write did not reach both disk copies");
         return true;
     }
 
@@ -167,7 +167,7 @@ public final class PairEventHandler implements PairListener {
         }
         nextRetryNanos = now + MIN_RETRY_INTERVAL.toNanos();
         Thread.ofVirtual()
-                .name("try-" + member.replica().runRight().vm())
+                .name("try-" + member.replica().replicaId().vm())
                 .start(() -> {
                     if (Await.sleepMillis(Duration.ofNanos(remainingNanos).toMillis() + 1)) {
                         member.qmp().tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
@@ -187,13 +187,13 @@ public final class PairEventHandler implements PairListener {
     }
 
     @Override
-    public boolean isBorrowing() {
-        return member.isBorrowing();
+    public boolean isBorrowingMirrorDisks() {
+        return member.isBorrowingMirrorDisks();
     }
 
     @Override
     public boolean canResumeGuest() {
-        return member.state().stage() == PairState.Stage.MIRRORED && peerLoss.isPaired();
+        return member.state().stage() == PairState.Stage.MIRRORED && peerLossHandler.isPaired();
     }
 
     @Override

@@ -10,12 +10,12 @@ import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.host.QemuSettings;
 import dev.belay.qemu.lockstep.CheckpointTracker;
 import dev.belay.qemu.lockstep.CheckpointTuner;
-import dev.belay.qemu.lockstep.HeldIpv6;
+import dev.belay.qemu.lockstep.Ipv6HoldFilter;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.replica.GuestPriority;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.Takeover;
@@ -61,21 +61,21 @@ public final class PairMember {
     private final Takeover takeover;
     private final PairMonitor monitor;
     private final PairVouching vouching;
-    private final PeerLossHandler peerLoss;
-    private final PairEventHandler events;
-    private final HeldIpv6 heldIpv6;
-    private final CompletableFuture<Void> followingFuture = new CompletableFuture<>();
+    private final PeerLossHandler peerLossHandler;
+    private final PairEventHandler eventHandler;
+    private final Ipv6HoldFilter ipv6HoldFilter;
+    private final CompletableFuture<Void> syncCompleted = new CompletableFuture<>();
     private volatile PairState state;
     private volatile boolean diskStalled;
 
     /**
-     * Ensures that the transition to FOLLOWING either completes before {@link #leave} or never
+     * Ensures that the transition to FOLLOWING either completes before {@link #beginLeavingPair} or never
      * starts. This is a separate lock because the transition blocks on disk I/O.
      */
     private final Object transitionLock = new Object();
 
     /** When whoever decides about it was heard last. */
-    private volatile TimeMark lastCoordinatorContactNanos = TimeMark.now();
+    private volatile TimeMark lastCoordinatorContact = TimeMark.now();
 
     public PairMember(
             QemuSettings settings,
@@ -85,17 +85,17 @@ public final class PairMember {
             Consumer<ReplicaEvent> listener,
             PairState state) {
         this.replica = replica;
-        this.qmp = new PairQmp(replica.runRight(), replica::qmp);
+        this.qmp = new PairQmp(replica.replicaId(), replica::qmp);
         this.diskCopies = diskCopies;
         this.packetFilter = packetFilter;
         this.listener = listener;
         this.state = state;
         if (state.stage() == PairState.Stage.FOLLOWING) {
-            followingFuture.complete(null);
+            syncCompleted.complete(null);
         }
-        this.peerLoss = new PeerLossHandler(this, diskCopies, packetFilter, listener);
-        this.events = new PairEventHandler(this, peerLoss);
-        this.heldIpv6 = new HeldIpv6(replica, qmp, packetFilter);
+        this.peerLossHandler = new PeerLossHandler(this, diskCopies, packetFilter, listener);
+        this.eventHandler = new PairEventHandler(this, peerLossHandler);
+        this.ipv6HoldFilter = new Ipv6HoldFilter(replica, qmp, packetFilter);
         this.checkpoints = new CheckpointTracker(settings.pairs().checkpointDelay());
         this.checkpointTuner =
                 new CheckpointTuner(replica, qmp, settings.pairs(), state, checkpoints);
@@ -120,30 +120,30 @@ public final class PairMember {
         return vouching;
     }
 
-    public PeerLossHandler peerLoss() {
-        return peerLoss;
+    public PeerLossHandler peerLossHandler() {
+        return peerLossHandler;
     }
 
-    public PairEventHandler events() {
-        return events;
+    public PairEventHandler eventHandler() {
+        return eventHandler;
     }
 
     public Takeover takeover() {
         return takeover;
     }
 
-    public HeldIpv6 heldIpv6() {
-        return heldIpv6;
+    public Ipv6HoldFilter ipv6HoldFilter() {
+        return ipv6HoldFilter;
     }
 
     NbdClient openPeerDisk(int diskIndex) throws IOException {
-        var address = state.address();
+        var address = state.secondaryAddress();
         return NbdClient.open(
                 address.host(),
                 address.nbdPort(),
                 address.isMirror()
                         ? QemuCommand.exportName(replica.spec(), diskIndex, state.peer().epoch())
-                        : PairCommand.secondaryExportName(diskIndex));
+                        : PairQemuArguments.secondaryExportName(diskIndex));
     }
 
     public CheckpointTracker checkpoints() {
@@ -157,10 +157,10 @@ public final class PairMember {
      */
     public void onSyncCompleted() {
         try {
-            runUnlessLeaving(() -> {
+            runUnlessLeavingPair(() -> {
                 markDisksSynced();
                 replica.watchdogs().enablePausing();
-                followingFuture.complete(null);
+                syncCompleted.complete(null);
             });
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -168,11 +168,11 @@ public final class PairMember {
     }
 
     private void markDisksSynced() throws IOException {
-        diskCopies.markSynced(replica.runRight().vm(), replica.runRight().epoch());
+        diskCopies.markSynced(replica.replicaId().vm(), replica.replicaId().epoch());
         // Stop serving checksums to the primary, but only on the first call. During a later call, a
         // disk verification may be using them.
-        if (!followingFuture.isDone()) {
-            ChecksumProvider.endOffer(replica);
+        if (!syncCompleted.isDone()) {
+            ChecksumProvider.stopOfferingChecksums(replica);
         }
     }
 
@@ -180,8 +180,8 @@ public final class PairMember {
      * Returns a future that completes when this secondary is in lockstep and its disk copies are
      * durably marked as synced. May be called from any thread.
      */
-    public CompletionStage<Void> whenFollowing() {
-        return followingFuture.copy();
+    public CompletionStage<Void> whenInSync() {
+        return syncCompleted.copy();
     }
 
     /**
@@ -200,18 +200,18 @@ public final class PairMember {
         replica.setPairRole(
                 state.isSecondary()
                         ? new PairRole.Secondary(state.peer())
-                        : isBorrowing()
-                                ? new PairRole.Borrower(state.peer())
+                        : isBorrowingMirrorDisks()
+                                ? new PairRole.DiskBorrower(state.peer())
                                 : new PairRole.Primary(state.peer()),
-                events);
+                eventHandler);
         if (state.stage() == PairState.Stage.MIRRORING) {
             replica.setAwaitingMigration(replica.manifest().qemu().isPresent());
         }
         if (state.isSecondary()) {
             packetFilter.mute(replica.taps());
         }
-        peerLoss.restoreFromMarker();
-        closeAtExitIfLeading();
+        peerLossHandler.restoreFromMarker();
+        blockOutputAtExitIfLeading();
         monitor.start();
     }
 
@@ -220,17 +220,17 @@ public final class PairMember {
      * secondary then takes over. Otherwise the old primary would keep sending ARP packets, which
      * lockstep does not hold back, and so attract client traffic (safety.md 23).
      */
-    private void closeAtExitIfLeading() {
+    private void blockOutputAtExitIfLeading() {
         synchronized (transitionLock) {
-            if (state.stage() == PairState.Stage.LEADING && !peerLoss.isLeaving()) {
-                packetFilter.closeAtExit(replica.taps());
+            if (state.stage() == PairState.Stage.LEADING && !peerLossHandler.isLeavingPair()) {
+                packetFilter.closeTapsAtExit(replica.taps());
             }
         }
     }
 
     void transitionTo(PairState.Stage stage) throws IOException {
         setState(state.withStage(stage));
-        log.info("{} entered stage {} with {}", replica.runRight(), stage, state.peer());
+        log.info("{} entered stage {} with {}", replica.replicaId(), stage, state.peer());
     }
 
     /** Persists the new state and then applies it. */
@@ -240,12 +240,12 @@ public final class PairMember {
     }
 
     /**
-     * Runs the step unless this member is leaving the pair. {@link #leave} waits for the step to
+     * Runs the step unless this member is leaving the pair. {@link #beginLeavingPair} waits for the step to
      * finish. This method blocks on disk I/O.
      */
-    void runUnlessLeaving(Await.Step step) throws IOException {
+    void runUnlessLeavingPair(Await.Step step) throws IOException {
         synchronized (transitionLock) {
-            if (!peerLoss.isLeaving()) {
+            if (!peerLossHandler.isLeavingPair()) {
                 step.run();
             }
         }
@@ -261,17 +261,17 @@ public final class PairMember {
             replica.tpmSaver().forceSave();
         }
         transitionTo(stage);
-        closeAtExitIfLeading();
-        peerLoss.throwIfSyncFailed();
+        blockOutputAtExitIfLeading();
+        peerLossHandler.throwIfSyncFailed();
     }
 
     public void recordCoordinatorContact() {
-        lastCoordinatorContactNanos = TimeMark.now();
+        lastCoordinatorContact = TimeMark.now();
     }
 
     /** Throws if the VM's coordinator has not been in contact recently. */
     public void checkCoordinatorContact() {
-        if (lastCoordinatorContactNanos.isOlderThan(COORDINATOR_TIMEOUT)) {
+        if (lastCoordinatorContact.isOlderThan(COORDINATOR_TIMEOUT)) {
             throw new HypervisorException(
                     "no contact with the VM's coordinator for "
                             + COORDINATOR_TIMEOUT.toSeconds()
@@ -281,24 +281,24 @@ public final class PairMember {
     }
 
     /** Starts leaving the pair. Later events in the pair are no longer reported. */
-    public void leave() {
+    public void beginLeavingPair() {
         synchronized (transitionLock) {
-            peerLoss.leave(events::onLeave);
-            followingFuture.cancel(false);
+            peerLossHandler.leavePair(eventHandler::onLeave);
+            syncCompleted.cancel(false);
             if (state.isSecondary()) {
-                ChecksumProvider.endOffer(replica);
+                ChecksumProvider.stopOfferingChecksums(replica);
             }
             if (state.stage() == PairState.Stage.LEADING) {
-                packetFilter.cancelCloseAtExit(replica.taps());
+                packetFilter.cancelCloseTapsAtExit(replica.taps());
             }
         }
     }
 
     /** Leaves the pair and turns the replica into a standalone replica. */
     public void becomeStandalone() throws IOException {
-        leave();
-        if (!state.isSecondary() && state.address().purpose() == PairPurpose.LOCKSTEP) {
-            heldIpv6.stop();
+        beginLeavingPair();
+        if (!state.isSecondary() && state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP) {
+            ipv6HoldFilter.stop();
         }
         PairState.delete(replica.files());
         replica.setPairRole(new PairRole.Alone(), null);
@@ -314,9 +314,9 @@ public final class PairMember {
 
     /** Forces a checkpoint and blocks until it completes. Throws on timeout. */
     public void forceCheckpoint() {
-        if (state.stage() != PairState.Stage.LEADING || peerLoss.isLeaving()) {
+        if (state.stage() != PairState.Stage.LEADING || peerLossHandler.isLeavingPair()) {
             throw new HypervisorException(
-                    replica.runRight() + " is not a lockstep primary.", false);
+                    replica.replicaId() + " is not a lockstep primary.", false);
         }
         checkpointTuner.forceCheckpoint();
     }
@@ -327,15 +327,15 @@ public final class PairMember {
      */
     public void borrowDisks() throws IOException {
         if (state.stage() == PairState.Stage.MIRRORED) {
-            new DiskBorrowing(this).run(diskCopies);
-            peerLoss.clearLoss();
+            new DiskBorrowing(this).switchToMirror(diskCopies);
+            peerLossHandler.clearLoss();
             monitor.start();
-            replica.setPairRole(new PairRole.Borrower(state.peer()), events);
-        } else if (isBorrowing()) {
-            BorrowerMigration.resume(this);
+            replica.setPairRole(new PairRole.DiskBorrower(state.peer()), eventHandler);
+        } else if (isBorrowingMirrorDisks()) {
+            DiskBorrowerMigration.resume(this);
         } else {
             throw new HypervisorException(
-                    replica.runRight() + " has no mirror to switch to.", false);
+                    replica.replicaId() + " has no mirror to switch to.", false);
         }
     }
 
@@ -343,12 +343,12 @@ public final class PairMember {
      * Updates this mirror's address. The address changes when the mirror starts or stops listening
      * for an incoming migration of the guest.
      */
-    public void setAddress(PairAddress address) throws IOException {
+    public void setSecondaryAddress(PairAddress address) throws IOException {
         setState(new PairState(state.stage(), state.peer(), address));
     }
 
     /** Returns whether the guest runs on its mirror's disks only. */
-    public boolean isBorrowing() {
+    public boolean isBorrowingMirrorDisks() {
         return state.stage() == PairState.Stage.BORROWING;
     }
 
@@ -365,7 +365,7 @@ public final class PairMember {
         return (state.stage() == PairState.Stage.MIRRORED
                         || state.stage() == PairState.Stage.LEADING)
                 && replica.isRunning()
-                && peerLoss.isTrusted();
+                && peerLossHandler.isPeerHealthy();
     }
 
     /**
@@ -373,11 +373,11 @@ public final class PairMember {
      * disk.
      */
     public void onLocalDiskUnresponsive() {
-        peerLoss.runLocked(() -> {
-            if (isMirrored() && !peerLoss.isLeaving()) {
+        peerLossHandler.runLocked(() -> {
+            if (isMirrored() && !peerLossHandler.isLeavingPair()) {
                 listener.accept(
                         new ReplicaEvent.DiskUnresponsive(
-                                replica.runRight(), "its disk is not responding"));
+                                replica.replicaId(), "its disk is not responding"));
             }
         });
     }
@@ -388,7 +388,7 @@ public final class PairMember {
      */
     public boolean isDiskInWritePath() {
         return replica.spec().isMirrored()
-                && (state.address().purpose() == PairPurpose.LOCKSTEP
+                && (state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP
                         || state.stage() == PairState.Stage.MIRRORING);
     }
 
@@ -402,21 +402,21 @@ public final class PairMember {
                 stalled
                         && isDiskInWritePath()
                         && (state.isLockstep() || state.stage() == PairState.Stage.MIRRORING);
-        if (diskStalled && !wasStalled && !peerLoss.isLeaving() && replica.isRunning()) {
+        if (diskStalled && !wasStalled && !peerLossHandler.isLeavingPair() && replica.isRunning()) {
             listener.accept(
                     new ReplicaEvent.Hung(
-                            replica.runRight(),
+                            replica.replicaId(),
                             "its server's disk has not responded for several seconds"));
         }
     }
 
     /** Marks this secondary's disk copies as complete, once QEMU has been observed in lockstep. */
     void startFollowing() throws IOException {
-        runUnlessLeaving(() -> {
+        runUnlessLeavingPair(() -> {
             markDisksSynced();
             transitionTo(PairState.Stage.FOLLOWING);
             replica.watchdogs().enablePausing();
-            followingFuture.complete(null);
+            syncCompleted.complete(null);
         });
     }
 }

@@ -8,7 +8,7 @@ import dev.belay.qemu.lockstep.CheckpointTuner;
 import dev.belay.qemu.lockstep.HugePages;
 import dev.belay.qemu.mirror.MirrorMonitor;
 import dev.belay.qemu.qmp.QmpClient;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.runtime.Manifest;
@@ -67,15 +67,15 @@ final class PairMonitor {
     }
 
     void start() {
-        var thread = Thread.ofVirtual().name("pair-" + member.replica().runRight().vm());
+        var threadBuilder = Thread.ofVirtual().name("pair-" + member.replica().replicaId().vm());
         if (!member.state().isSecondary()) {
-            thread.start(() -> RollingBitmaps.keepRolling(member, settings.peerFlushInterval()));
+            threadBuilder.start(() -> RollingBitmaps.rollPeriodically(member, settings.peerFlushInterval()));
         }
-        switch (member.state().address().purpose()) {
-            case LOCKSTEP -> thread.start(this::monitorLockstep);
+        switch (member.state().secondaryAddress().purpose()) {
+            case LOCKSTEP -> threadBuilder.start(this::monitorLockstep);
             case MIRROR -> {
                 if (!member.state().isSecondary()) {
-                    thread.start(this::monitorMirror);
+                    threadBuilder.start(this::monitorMirror);
                 }
             }
             // The migration does its own monitoring.
@@ -84,12 +84,12 @@ final class PairMonitor {
     }
 
     private void monitorLockstep() {
-        var nextPingNanos = TimeMark.now();
-        var nextTuneNanos = nextPingNanos;
+        var nextPingAt = TimeMark.now();
+        var nextTuningAt = nextPingAt;
         var pollsWithoutReply = 0;
         while (member.replica().isRunningOrExitUnreported()
                 && Await.sleepMillis(settings.pollInterval().toMillis())
-                && !member.peerLoss().isLeaving()) {
+                && !member.peerLossHandler().isLeavingPair()) {
             var client = member.replica().qmp();
             if (client == null || !client.isOpen()) {
                 continue;
@@ -103,22 +103,22 @@ final class PairMonitor {
             if (pollsWithoutReply >= settings.hangTimeout().dividedBy(settings.pollInterval())) {
                 reportHung();
             }
-            if (nextPingNanos.hasPassed() && pingPending.compareAndSet(false, true)) {
-                nextPingNanos = TimeMark.after(PING_INTERVAL);
+            if (nextPingAt.hasPassed() && pingPending.compareAndSet(false, true)) {
+                nextPingAt = TimeMark.after(PING_INTERVAL);
                 ping(client);
             }
-            if (!member.peerLoss().isLost() && statusPollPending.compareAndSet(false, true)) {
+            if (!member.peerLossHandler().isPeerLost() && statusPollPending.compareAndSet(false, true)) {
                 pollStatus(client);
             }
             if (member.state().stage() == PairState.Stage.LEADING) {
-                if (!member.peerLoss().isLost() && writeCheckPending.compareAndSet(false, true)) {
+                if (!member.peerLossHandler().isPeerLost() && writeCheckPending.compareAndSet(false, true)) {
                     checkPeerWrites(client);
                 }
-                if (nextTuneNanos.hasPassed() && tunerBusy.compareAndSet(false, true)) {
-                    nextTuneNanos = TimeMark.after(CheckpointTuner.POLL_INTERVAL);
+                if (nextTuningAt.hasPassed() && tunerBusy.compareAndSet(false, true)) {
+                    nextTuningAt = TimeMark.after(CheckpointTuner.POLL_INTERVAL);
                     runTunerTask(tuner::poll);
-                } else if (!member.peerLoss().isLost()
-                        && tuner.isOverdue()
+                } else if (!member.peerLossHandler().isPeerLost()
+                        && tuner.isCheckpointOverdue()
                         && tunerBusy.compareAndSet(false, true)) {
                     runTunerTask(tuner::forceCheckpoint);
                 }
@@ -128,7 +128,7 @@ final class PairMonitor {
 
     private void runTunerTask(Runnable work) {
         Thread.ofVirtual()
-                .name("governor-" + member.replica().runRight().vm())
+                .name("governor-" + member.replica().replicaId().vm())
                 .start(() -> {
                     try {
                         work.run();
@@ -136,7 +136,7 @@ final class PairMonitor {
                         // Failures of the pair are detected elsewhere, and the next poll retries.
                         log.debug(
                                 "{}: could not measure checkpoints",
-                                member.replica().runRight(),
+                                member.replica().replicaId(),
                                 e);
                     } finally {
                         tunerBusy.set(false);
@@ -160,7 +160,7 @@ final class PairMonitor {
 
     private void reportHung() {
         if (hung
-                || member.peerLoss().isLeaving()
+                || member.peerLossHandler().isLeavingPair()
                 || !member.state().isLockstep()
                 || !member.replica().isRunning()) {
             return;
@@ -168,8 +168,8 @@ final class PairMonitor {
         hung = true;
         var reason =
                 "QEMU has not responded for at least " + settings.hangTimeout().toMillis() + " ms";
-        log.warn("{} is hung: {}", member.replica().runRight(), reason);
-        listener.accept(new ReplicaEvent.Hung(member.replica().runRight(), reason));
+        log.warn("{} is hung: {}", member.replica().replicaId(), reason);
+        listener.accept(new ReplicaEvent.Hung(member.replica().replicaId(), reason));
     }
 
     /**
@@ -184,7 +184,7 @@ final class PairMonitor {
                         PairQmp.DEFAULT_TIMEOUT)
                 .whenComplete((reply, _) -> {
                     if (reply != null && reply.path("error").asBoolean() && lockstepObserved) {
-                        member.peerLoss().onPeerLost("a write to its disk failed");
+                        member.peerLossHandler().onPeerLost("a write to its disk failed");
                     }
                     writeCheckPending.set(false);
                 });
@@ -195,7 +195,7 @@ final class PairMonitor {
         if (member.state().isLockstep() && !lockstepObserved) {
             client.execute("query-migrate", PairQmp.DEFAULT_TIMEOUT)
                     .whenComplete((reply, _) -> {
-                        if (reply != null && isColo(reply) && !lockstepObserved) {
+                        if (reply != null && isInLockstep(reply) && !lockstepObserved) {
                             lockstepObserved = true;
                             member.replica().watchdogs().enableTcpNoDelay();
                         }
@@ -210,7 +210,7 @@ final class PairMonitor {
                     } catch (IOException | RuntimeException e) {
                         log.warn(
                                 "{}: replication status check failed",
-                                member.replica().runRight(),
+                                member.replica().replicaId(),
                                 e);
                     } finally {
                         statusPollPending.set(false);
@@ -218,7 +218,7 @@ final class PairMonitor {
                 });
     }
 
-    private static boolean isColo(JsonNode migration) {
+    private static boolean isInLockstep(JsonNode migration) {
         return migration.path("status").asText().equals("colo");
     }
 
@@ -232,10 +232,10 @@ final class PairMonitor {
                 .qemu()
                 .map(Manifest.WatchedProcess::program)
                 .ifPresent(qemu ->
-                        HugePages.collapse(
+                        HugePages.collapseAsync(
                                 qemu,
                                 member.replica().spec().memoryMiB(),
-                                () -> member.peerLoss().isLost() || member.peerLoss().isLeaving()));
+                                () -> member.peerLossHandler().isPeerLost() || member.peerLossHandler().isLeavingPair()));
     }
 
     void onStatusReply(boolean awaitingLockstep, @Nullable JsonNode reply) throws IOException {
@@ -243,7 +243,7 @@ final class PairMonitor {
             return;
         }
         if (awaitingLockstep) {
-            if (isColo(reply)) {
+            if (isInLockstep(reply)) {
                 member.startFollowing();
             } else if (reply.path("status").asText().equals("active")) {
                 requestHugePages();
@@ -251,28 +251,28 @@ final class PairMonitor {
             return;
         }
         if (member.state().isLockstep()) {
-            PairQmp.chardevs(reply)
+            PairQmp.parseChardevs(reply)
                     .forEach((id, endpoint) -> {
                         if (id.matches("(mirror0|compare1|red[01])-\\d+")
                                 && endpoint.startsWith("disconnected")) {
-                            member.peerLoss().onPeerLost("a network connection to it was closed");
+                            member.peerLossHandler().onPeerLost("a network connection to it was closed");
                         }
                     });
         }
     }
 
     private void monitorMirror() {
-        boolean borrowing = member.isBorrowing();
+        boolean isBorrowingDisks = member.isBorrowingMirrorDisks();
         new MirrorMonitor(
-                        member.state().address(),
+                        member.state().secondaryAddress(),
                         settings.mirrorTimeout(),
                         member.replica().watchdogs()::wasLeaseGrantedSince,
-                        borrowing)
+                        isBorrowingDisks)
                 .run(
                         () ->
-                                member.peerLoss().isLeaving()
+                                member.peerLossHandler().isLeavingPair()
                                         || !member.replica().isRunningOrExitUnreported()
-                                        || member.isBorrowing() != borrowing,
+                                        || member.isBorrowingMirrorDisks() != isBorrowingDisks,
                         this::onMirrorLost);
     }
 
@@ -280,16 +280,16 @@ final class PairMonitor {
      * Reports the loss and disconnects the mirror, so that pending writes fail and pause the guest.
      */
     private void onMirrorLost(String reason) {
-        member.peerLoss().onPeerLost(reason);
+        member.peerLossHandler().onPeerLost(reason);
         try {
             member.qmp()
                     .yank(instance ->
-                            PairCommand.isPeerDiskNode(
+                            PairQemuArguments.isPeerDiskNode(
                                     instance.path("node-name").asText(),
                                     member.state().peer().epoch()));
         } catch (RuntimeException e) {
             log.warn(
-                    "{} could not be disconnected from its mirror", member.replica().runRight(), e);
+                    "{} could not be disconnected from its mirror", member.replica().replicaId(), e);
         }
     }
 }

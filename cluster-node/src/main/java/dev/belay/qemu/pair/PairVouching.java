@@ -1,6 +1,6 @@
 package dev.belay.qemu.pair;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.os.BootClock;
 import dev.belay.qemu.network.PacketFilter;
@@ -42,7 +42,7 @@ public final class PairVouching {
      * another caller has claimed it. A caller that gets true must finally call {@link
      * #endRecordingCommit}.
      */
-    public boolean tryBeginRecordingCommit(RunRight peer) {
+    public boolean tryBeginRecordingCommit(ReplicaId peer) {
         return member.state().isLockstep()
                 && member.state().peer().equals(peer)
                 && !member.state().lockstepCommitted()
@@ -54,7 +54,7 @@ public final class PairVouching {
      * blocks.
      */
     public void recordCommit() throws IOException {
-        member.runUnlessLeaving(() -> {
+        member.runUnlessLeavingPair(() -> {
             if (member.state().isLockstep() && !member.state().lockstepCommitted()) {
                 member.setState(member.state().withLockstepCommitted());
             }
@@ -69,24 +69,24 @@ public final class PairVouching {
      * Returns whether lockstep is intact and committed, and this member could currently continue
      * without its peer.
      */
-    public boolean canVouchFor(RunRight peer) {
+    public boolean canVouchFor(ReplicaId peer) {
         var state = member.state();
         return state.isLockstep()
                 && state.lockstepCommitted()
                 && state.peer().equals(peer)
                 && monitor.isLockstepObserved()
-                && member.peerLoss().isTrusted()
+                && member.peerLossHandler().isPeerHealthy()
                 && !monitor.isHung()
                 && !member.replica().watchdogs().isPaused()
                 && member.replica().isRunning();
     }
 
-    public void onVouchedByPeer(RunRight peer, long deadline) {
-        member.peerLoss()
+    public void onVouchedByPeer(ReplicaId peer, long deadline) {
+        member.peerLossHandler()
                 .runLocked(() -> {
                     if (canVouchFor(peer)) {
                         vouchedUntil = Math.max(vouchedUntil, deadline);
-                        member.replica().watchdogs().extend(deadline);
+                        member.replica().watchdogs().extendDeadline(deadline);
                         packetFilter.openAsync(member.replica().taps(), deadline);
                     }
                 });
@@ -102,14 +102,14 @@ public final class PairVouching {
      * 10).
      */
     public void keepAliveForRestart(Duration extension) throws IOException {
-        var client = member.replica().qmp();
-        if (client == null) {
+        var qmp = member.replica().qmp();
+        if (qmp == null) {
             return;
         }
         // Recheck the connections to the peer, which may have continued alone while QEMU and this
         // process were both paused.
-        monitor.onStatusReply(false, Await.result(client.execute("query-chardev", QMP_TIMEOUT)));
-        member.runUnlessLeaving(() -> {
+        monitor.onStatusReply(false, Await.result(qmp.execute("query-chardev", QMP_TIMEOUT)));
+        member.runUnlessLeavingPair(() -> {
             long vouchedDeadline = vouchedUntil;
             if (!canVouchFor(member.state().peer()) || vouchedDeadline < BootClock.nanos()) {
                 return;
@@ -117,11 +117,11 @@ public final class PairVouching {
             var newState =
                     member.state().withKeepAliveDeadline(vouchedDeadline + extension.toNanos());
             member.setState(newState);
-            packetFilter.cancelCloseAtExit(member.replica().taps());
-            var extended = member.replica().watchdogs().extendAndWait(newState.keepAliveDeadline());
+            packetFilter.cancelCloseTapsAtExit(member.replica().taps());
+            var extended = member.replica().watchdogs().extendDeadlineAndWait(newState.keepAliveDeadline());
             log.info(
                     "{} is {} during the node restart",
-                    member.replica().runRight(),
+                    member.replica().replicaId(),
                     extended ? "kept running" : "not kept running by its watchdog");
         });
     }

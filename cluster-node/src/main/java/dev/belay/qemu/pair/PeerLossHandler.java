@@ -35,13 +35,13 @@ public final class PeerLossHandler {
     private final Consumer<ReplicaEvent> listener;
 
     /** Guarded by {@code this}, like the fields below. */
-    private boolean leaving;
+    private boolean leavingPair;
 
     /**
      * Once this flag or {@link #outputBlocked} is set, the member no longer confirms to its peer
      * that lockstep is intact (see {@link PairVouching}).
      */
-    private boolean lost;
+    private boolean peerLost;
 
     /**
      * The reason why the current sync must fail. A loss during a sync is not reported as an event.
@@ -61,20 +61,20 @@ public final class PeerLossHandler {
         this.listener = listener;
     }
 
-    synchronized boolean isLost() {
-        return lost;
+    synchronized boolean isPeerLost() {
+        return peerLost;
     }
 
-    synchronized boolean isLeaving() {
-        return leaving;
+    synchronized boolean isLeavingPair() {
+        return leavingPair;
     }
 
     synchronized boolean isPaired() {
-        return !leaving && !lost;
+        return !leavingPair && !peerLost;
     }
 
     /** Returns whether the pair is intact and the peer has never been reported as unresponsive. */
-    public synchronized boolean isTrusted() {
+    public synchronized boolean isPeerHealthy() {
         return isPaired() && !outputBlocked;
     }
 
@@ -88,14 +88,14 @@ public final class PeerLossHandler {
      *
      * @param action runs before other threads can observe the change
      */
-    synchronized void leave(Runnable action) {
-        leaving = true;
+    synchronized void leavePair(Runnable action) {
+        leavingPair = true;
         action.run();
     }
 
     /** Discards an earlier loss, which is irrelevant once the guest runs on the peer's disks. */
     synchronized void clearLoss() {
-        lost = false;
+        peerLost = false;
     }
 
     public synchronized void throwIfSyncFailed() {
@@ -108,17 +108,17 @@ public final class PeerLossHandler {
      * Handles an I/O error by aborting any sync in progress. Returns true if the peer is lost or a
      * sync has failed. The pair is then dissolved anyway, after which the guest retries its write.
      */
-    synchronized boolean tryAbsorbIoError() {
-        if (!member.state().isJoined() && syncFailure == null) {
+    synchronized boolean tryHandleIoErrorByUnpairing() {
+        if (!member.state().hasCompletedSync() && syncFailure == null) {
             syncFailure = "its local disk failed";
         }
-        return lost || syncFailure != null;
+        return peerLost || syncFailure != null;
     }
 
     /** Blocks output until the pair is dissolved, and prepares a secondary to take over. */
     public void onPeerUnresponsive() {
         synchronized (this) {
-            if (leaving || outputBlocked) {
+            if (leavingPair || outputBlocked) {
                 return;
             }
             outputBlocked = true;
@@ -149,7 +149,7 @@ public final class PeerLossHandler {
         } catch (IOException e) {
             log.warn(
                     "{}: could not record that its output is blocked, so a node restart will lose this state",
-                    member.replica().runRight(),
+                    member.replica().replicaId(),
                     e);
         }
     }
@@ -174,13 +174,13 @@ public final class PeerLossHandler {
         PairState state;
         synchronized (this) {
             state = member.state();
-            if (!state.isJoined()) {
+            if (!state.hasCompletedSync()) {
                 syncFailure = "the servers lost contact: " + reason;
             }
-            if (leaving || lost || !state.isJoined()) {
+            if (leavingPair || peerLost || !state.hasCompletedSync()) {
                 return;
             }
-            lost = true;
+            peerLost = true;
             // A secondary's output is blocked from the start.
             if (state.isLockstep() && !state.isSecondary()) {
                 packetFilter.mute(replica.taps());
@@ -188,16 +188,16 @@ public final class PeerLossHandler {
             }
         }
         // Report first, because clients are waiting for the resulting decision.
-        var event = new ReplicaEvent.PeerLost(replica.runRight(), state.peer(), reason);
+        var event = new ReplicaEvent.PeerLost(replica.replicaId(), state.peer(), reason);
         if (state.isLockstep() && state.isSecondary()) {
             Thread.ofVirtual()
-                    .name("lost-" + replica.runRight().vm())
+                    .name("lost-" + replica.replicaId().vm())
                     .start(() -> reportWhenDiskIsWritable(event));
         } else {
             listener.accept(event);
         }
         prepareTakeoverAsync();
-        log.warn("{} lost contact with {}: {}", replica.runRight(), state.peer(), reason);
+        log.warn("{} lost contact with {}: {}", replica.replicaId(), state.peer(), reason);
     }
 
     /**
@@ -208,13 +208,13 @@ public final class PeerLossHandler {
      */
     private void reportWhenDiskIsWritable(ReplicaEvent event) {
         int attempts = 0;
-        while (!isLeaving()
+        while (!isLeavingPair()
                 && member.isDiskInWritePath()
                 && !diskCopies.canWrite(WRITE_PROBE_TIMEOUT)
                 && ++attempts < MAX_WRITE_PROBES) {
             boolean _ = Await.sleepMillis(WRITE_PROBE_TIMEOUT.toMillis());
         }
-        if (!isLeaving()) {
+        if (!isLeavingPair()) {
             listener.accept(event);
         }
     }
@@ -227,7 +227,7 @@ public final class PeerLossHandler {
         var state = member.state();
         if (state.isLockstep() && state.isSecondary()) {
             Thread.ofVirtual()
-                    .name("take-over-" + member.replica().runRight().vm())
+                    .name("take-over-" + member.replica().replicaId().vm())
                     .start(this::prepareTakeover);
         }
     }
@@ -238,7 +238,7 @@ public final class PeerLossHandler {
         } catch (IOException | RuntimeException e) {
             log.info(
                     "{} could not prepare its takeover; will retry if selected",
-                    member.replica().runRight(),
+                    member.replica().replicaId(),
                     e);
         }
     }

@@ -11,7 +11,7 @@ import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.replica.QemuCommand;
 import dev.belay.qemu.replica.Replica;
 import dev.belay.qemu.replica.TpmSaver;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import dev.belay.qemu.replication.PairState;
 import dev.belay.qemu.replication.QuorumChildReplacer;
@@ -35,7 +35,7 @@ public final class PrimaryDetacher {
     private static final Duration AUTO_RESUME_WAIT = Duration.ofMillis(300);
 
     /** The statuses from which QEMU does not resume a guest automatically. */
-    private static final Set<String> PAUSED_STATUSES = Set.of("io-error", "paused", "postmigrate");
+    private static final Set<String> PAUSED_RUN_STATES = Set.of("io-error", "paused", "postmigrate");
 
     private final PairQmp qmp;
     private final Epoch localEpoch;
@@ -44,18 +44,18 @@ public final class PrimaryDetacher {
     private final int nicCount;
     private final int diskCount;
     private final ReplicaFiles files;
-    private final TpmSaver tpm;
+    private final TpmSaver tpmSaver;
     private final boolean isLibvirtVm;
 
     public PrimaryDetacher(Replica replica, PairQmp qmp, PairState state) {
         this.qmp = qmp;
-        this.localEpoch = replica.runRight().epoch();
+        this.localEpoch = replica.replicaId().epoch();
         this.peerEpoch = state.peer().epoch();
-        this.missedWritesBitmap = PairCommand.missedWritesBitmapName(peerEpoch);
+        this.missedWritesBitmap = PairQemuArguments.missedWritesBitmapName(peerEpoch);
         this.nicCount = replica.spec().nics().size();
         this.diskCount = replica.spec().disks().size();
         this.files = replica.files();
-        this.tpm = replica.tpmSaver();
+        this.tpmSaver = replica.tpmSaver();
         this.isLibvirtVm = replica.spec().adopted().isPresent();
     }
 
@@ -72,7 +72,7 @@ public final class PrimaryDetacher {
         qmp.yank(this::isPeerConnection);
         var migrationStatus = MigrationCanceler.cancelAndWait(qmp);
         if (isLibvirtVm) {
-            new ResumeGuard(qmp).removeFromSource();
+            new ResumeGuard(qmp).removeFromMigrationSource();
         }
         cancelSyncJobs();
         Await.runConcurrently(
@@ -84,35 +84,35 @@ public final class PrimaryDetacher {
                 unblockOutput);
         laps.lap("detached the other server's disks");
         for (var nic = 0; nic < nicCount; nic++) {
-            qmp.removeObjects(PairCommand.primaryObjects(nic));
+            qmp.removeObjects(PairQemuArguments.primaryFilterObjectIds(nic));
         }
         if (migrationStatus.equals("colo")) {
             qmp.tryRun("x-colo-lost-heartbeat", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
         }
         for (var nic = 0; nic < nicCount; nic++) {
-            qmp.removeChardevs(PairCommand.primaryChardevs(nic));
+            qmp.removeChardevs(PairQemuArguments.primaryChardevs(nic));
         }
         removeSockets();
-        awaitRunning();
+        ensureGuestResumes();
         laps.lap("resumed the guest without lockstep");
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
-            qmp.deleteNodes(PairCommand.primaryNodeNames(diskIndex, peerEpoch));
+            qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
             // An aborted sync leaves this bitmap behind. The next sync compares the disks again.
             qmp.tryRun(
                     "block-dirty-bitmap-remove",
                     PairQmp.bitmapRef(
                             QemuCommand.localCopyName(diskIndex, localEpoch),
-                            PairCommand.diffBitmapName(peerEpoch)),
+                            PairQemuArguments.diffBitmapName(peerEpoch)),
                     PairQmp.DEFAULT_TIMEOUT);
         }
         qmp.setMigrationCapabilities(
                 false, "x-colo", "return-path", "pause-before-switchover", "auto-converge");
     }
 
-    private boolean isPeerConnection(JsonNode instance) {
-        return instance.path("type").asText().equals("migration")
-                || PairCommand.isPeerDiskNode(instance.path("node-name").asText(), peerEpoch)
-                || instance.path("id").asText().matches("(mirror0|compare1)-\\d+");
+    private boolean isPeerConnection(JsonNode yankInstance) {
+        return yankInstance.path("type").asText().equals("migration")
+                || PairQemuArguments.isPeerDiskNode(yankInstance.path("node-name").asText(), peerEpoch)
+                || yankInstance.path("id").asText().matches("(mirror0|compare1)-\\d+");
     }
 
     /**
@@ -121,69 +121,69 @@ public final class PrimaryDetacher {
      * freed bitmap.
      */
     private void cancelSyncJobs() {
-        var jobs = qmp.jobs().keySet();
+        var jobs = qmp.blockJobs().keySet();
         var syncJobs =
                 IntStream.range(0, diskCount)
                         .boxed()
                         .flatMap(diskIndex ->
                                 Stream.of(
-                                        PairCommand.resyncJobId(diskIndex, peerEpoch),
-                                        PairCommand.mirrorJobId(diskIndex, peerEpoch)))
+                                        PairQemuArguments.resyncJobId(diskIndex, peerEpoch),
+                                        PairQemuArguments.mirrorJobId(diskIndex, peerEpoch)))
                         .filter(jobs::contains)
                         .toList();
         if (!syncJobs.isEmpty()) {
             qmp.run("stop");
-            tpm.runWithoutSaving(() -> syncJobs.forEach(this::cancelJob));
+            tpmSaver.runWithoutSaving(() -> syncJobs.forEach(this::cancelJob));
         }
     }
 
-    private void cancelJob(String job) {
+    private void cancelJob(String jobId) {
         qmp.tryRun(
                 "block-job-cancel",
-                QmpClient.arguments().put("device", job).put("force", true),
+                QmpClient.arguments().put("device", jobId).put("force", true),
                 PairQmp.DEFAULT_TIMEOUT);
-        dismissJob(job);
+        dismissJob(jobId);
     }
 
-    private void dismissJob(String id) {
+    private void dismissJob(String jobId) {
         Await.until(
                 JOB_END_TIMEOUT,
                 () -> {
-                    var job = qmp.jobs().get(id);
+                    var job = qmp.blockJobs().get(jobId);
                     return job == null || job.path("status").asText().equals("concluded");
                 });
-        qmp.tryRun("job-dismiss", QmpClient.arguments().put("id", id), PairQmp.DEFAULT_TIMEOUT);
+        qmp.tryRun("job-dismiss", QmpClient.arguments().put("id", jobId), PairQmp.DEFAULT_TIMEOUT);
     }
 
     private void removeQuorumNode(int diskIndex) {
-        var nodes = qmp.nodes();
+        var nodes = qmp.blockNodes();
         var localNode = QemuCommand.localCopyName(diskIndex, localEpoch);
 
-        var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
-        var coveringBitmaps = RollingBitmaps.coveringBitmaps(qmp, quorum);
-        boolean hasBitmaps = !coveringBitmaps.isEmpty();
+        var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);
+        var resyncBitmaps = RollingBitmaps.bitmapsForResync(qmp, quorumNode);
+        boolean hasBitmaps = !resyncBitmaps.isEmpty();
         if (nodes.getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
-                .containsValue(quorum)) {
+                .containsValue(quorumNode)) {
             QuorumChildReplacer.replaceLostChild(
                     qmp,
                     diskIndex,
                     peerEpoch,
                     nodes,
                     node ->
-                            node.equals(PairCommand.replicationNodeName(diskIndex, peerEpoch))
+                            node.equals(PairQemuArguments.replicationNodeName(diskIndex, peerEpoch))
                                     || node.equals(
-                                            PairCommand.remoteNodeName(diskIndex, peerEpoch)));
+                                            PairQemuArguments.remoteNodeName(diskIndex, peerEpoch)));
             // No write is acknowledged between this point and the switch to the local copy.
             if (hasBitmaps) {
                 qmp.addBitmap(localNode, missedWritesBitmap);
-                qmp.mergeBitmaps(quorum, coveringBitmaps, localNode, missedWritesBitmap);
+                qmp.mergeBitmaps(quorumNode, resyncBitmaps, localNode, missedWritesBitmap);
             }
-            qmp.reopen(diskIndex, localNode);
+            qmp.switchDiskTo(diskIndex, localNode);
         }
         if (hasBitmaps && qmp.bitmaps(localNode).contains(missedWritesBitmap)) {
             // Merge again. A write that was reported as failed after the first merge has still
             // changed the local disk, and might never be retried.
-            qmp.mergeBitmaps(quorum, coveringBitmaps, localNode, missedWritesBitmap);
+            qmp.mergeBitmaps(quorumNode, resyncBitmaps, localNode, missedWritesBitmap);
         }
     }
 
@@ -195,23 +195,23 @@ public final class PrimaryDetacher {
     }
 
     /** Waits until the guest runs. QEMU resumes it automatically unless a write has failed. */
-    private void awaitRunning() {
-        var startNanos = TimeMark.now();
+    private void ensureGuestResumes() {
+        var start = TimeMark.now();
         var resumed =
                 Await.until(
                         RESUME_TIMEOUT,
                         () -> {
-                            var status = qmp.status();
-                            var autoResumeOverdue = startNanos.isOlderThan(AUTO_RESUME_WAIT);
-                            if (PAUSED_STATUSES.contains(status)
-                                    || (autoResumeOverdue && !hasResumed(status))) {
+                            var runState = qmp.runState();
+                            var autoResumeOverdue = start.isOlderThan(AUTO_RESUME_WAIT);
+                            if (PAUSED_RUN_STATES.contains(runState)
+                                    || (autoResumeOverdue && !hasResumed(runState))) {
                                 qmp.tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                             }
-                            return hasResumed(status);
+                            return hasResumed(runState);
                         });
         if (!resumed) {
             throw new HypervisorException(
-                    "the guest did not resume; QEMU reports '" + qmp.status() + "'", true);
+                    "the guest did not resume; QEMU reports '" + qmp.runState() + "'", true);
         }
     }
 
@@ -219,7 +219,7 @@ public final class PrimaryDetacher {
      * Returns whether the guest has run again. A panic or shutdown counts too, and is reported
      * elsewhere.
      */
-    private static boolean hasResumed(String status) {
-        return Set.of("running", "guest-panicked", "shutdown").contains(status);
+    private static boolean hasResumed(String runState) {
+        return Set.of("running", "guest-panicked", "shutdown").contains(runState);
     }
 }

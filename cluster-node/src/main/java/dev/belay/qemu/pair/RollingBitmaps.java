@@ -3,7 +3,7 @@ package dev.belay.qemu.pair;
 import dev.belay.os.Await;
 import dev.belay.qemu.disk.NbdClient;
 import dev.belay.qemu.replication.FlushCounter;
-import dev.belay.qemu.replication.PairCommand;
+import dev.belay.qemu.replication.PairQemuArguments;
 import dev.belay.qemu.replication.PairQmp;
 import java.io.IOException;
 import java.time.Duration;
@@ -34,18 +34,18 @@ final class RollingBitmaps {
      * Returns the commands that add the bitmaps to a quorum node. Run them before the node receives
      * its first write.
      */
-    static Stream<PairQmp.Command> createCommands(String quorum) {
+    static Stream<PairQmp.Command> addBitmapCommands(String quorumNode) {
         return BITMAP_NAMES.stream()
                 .map(name ->
                         new PairQmp.Command(
-                                "block-dirty-bitmap-add", PairQmp.bitmapRef(quorum, name)));
+                                "block-dirty-bitmap-add", PairQmp.bitmapRef(quorumNode, name)));
     }
 
     /**
      * Returns the bitmaps needed to resync the peer, or an empty list if tracking is incomplete.
      */
-    static List<String> coveringBitmaps(PairQmp qmp, String quorum) {
-        var bitmaps = qmp.bitmaps(quorum);
+    static List<String> bitmapsForResync(PairQmp qmp, String quorumNode) {
+        var bitmaps = qmp.bitmaps(quorumNode);
         return bitmaps.containsAll(BITMAP_NAMES) ? bitmaps : List.of();
     }
 
@@ -53,11 +53,11 @@ final class RollingBitmaps {
      * Periodically flushes the peer and clears a bitmap until the pair ends. Run this on a single
      * thread per primary.
      */
-    static void keepRolling(PairMember member, Duration interval) {
+    static void rollPeriodically(PairMember member, Duration interval) {
         while (Await.sleepMillis(interval.toMillis())
                 && member.replica().isRunningOrExitUnreported()
-                && !member.peerLoss().isLeaving()
-                && !member.isBorrowing()) {
+                && !member.peerLossHandler().isLeavingPair()
+                && !member.isBorrowingMirrorDisks()) {
             try {
                 for (var diskIndex : member.replica().spec().mirroredDiskIndexes()) {
                     if (member.writesToBothCopies()) {
@@ -67,21 +67,21 @@ final class RollingBitmaps {
             } catch (IOException | RuntimeException e) {
                 // This is safe, because the bitmaps just keep growing. A lost peer is detected
                 // elsewhere.
-                log.debug("{} could not flush its peer's disks", member.replica().runRight(), e);
+                log.debug("{} could not flush its peer's disks", member.replica().replicaId(), e);
             }
         }
     }
 
     private static void roll(PairMember member, int diskIndex) throws IOException {
         var qmp = member.qmp();
-        var quorum = PairCommand.quorumNodeName(diskIndex, member.state().peer().epoch());
-        var dirtyBytes = qmp.dirtyBytes(quorum);
+        var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, member.state().peer().epoch());
+        var dirtyBytes = qmp.dirtyBytes(quorumNode);
         if (!dirtyBytes.keySet().containsAll(BITMAP_NAMES)) {
             // This pair was started by Belay 0.2.0, which created no bitmaps. Tracking is complete
             // only after a flush, so the second bitmap is added then to record that fact.
-            qmp.addBitmap(quorum, BITMAP_NAMES.getFirst());
+            qmp.addBitmap(quorumNode, BITMAP_NAMES.getFirst());
             if (tryFlushPeer(member, diskIndex)) {
-                qmp.addBitmap(quorum, BITMAP_NAMES.getLast());
+                qmp.addBitmap(quorumNode, BITMAP_NAMES.getLast());
             }
             return;
         }
@@ -90,7 +90,7 @@ final class RollingBitmaps {
                         BITMAP_NAMES,
                         Comparator.comparingLong(name -> dirtyBytes.getOrDefault(name, 0L)));
         if (dirtyBytes.getOrDefault(olderBitmap, 0L) > 0 && tryFlushPeer(member, diskIndex)) {
-            qmp.run("block-dirty-bitmap-clear", PairQmp.bitmapRef(quorum, olderBitmap));
+            qmp.run("block-dirty-bitmap-clear", PairQmp.bitmapRef(quorumNode, olderBitmap));
         }
     }
 
@@ -101,14 +101,14 @@ final class RollingBitmaps {
     private static boolean tryFlushPeer(PairMember member, int diskIndex) throws IOException {
         try (var peer = member.openPeerDisk(diskIndex)) {
             peer.flush();
-        } catch (NbdClient.DiskError e) {
+        } catch (NbdClient.DiskErrorException e) {
             // Report the loss here. Linux returns a writeback error only once, so the guest's next
             // flush may succeed despite the lost writes.
-            member.peerLoss().onPeerLost("a flush of its disk failed");
+            member.peerLossHandler().onPeerLost("a flush of its disk failed");
             throw e;
         }
         new FlushCounter(member.replica().files(), member.state().peer().epoch())
-                .increment(member.state().address());
+                .increment(member.state().secondaryAddress());
         // In lockstep, QEMU acknowledges a write even if it failed on the secondary.
         boolean peerMissedWrite =
                 member.state().isLockstep()
@@ -117,7 +117,7 @@ final class RollingBitmaps {
                                 .path("error")
                                 .asBoolean();
         return !peerMissedWrite
-                && !member.qmp().status().equals("io-error")
+                && !member.qmp().runState().equals("io-error")
                 && member.writesToBothCopies();
     }
 }

@@ -44,7 +44,7 @@ public final class QmpClient implements AutoCloseable {
 
     private record PendingCommand(String command, CompletableFuture<JsonNode> reply) {}
 
-    private final String name;
+    private final String socketName;
     private final SocketChannel channel;
     private final QmpListener listener;
     private final QmpRecorder recorder;
@@ -52,11 +52,11 @@ public final class QmpClient implements AutoCloseable {
     private final AtomicLong lastId = new AtomicLong();
     private final AtomicBoolean closed = new AtomicBoolean();
     private final ReentrantLock writeLock = new ReentrantLock();
-    private final CompletableFuture<QmpClient> ready = new CompletableFuture<>();
+    private final CompletableFuture<QmpClient> handshake = new CompletableFuture<>();
 
     private QmpClient(
-            String name, SocketChannel channel, QmpListener listener, QmpRecorder recorder) {
-        this.name = name;
+            String socketName, SocketChannel channel, QmpListener listener, QmpRecorder recorder) {
+        this.socketName = socketName;
         this.channel = channel;
         this.listener = listener;
         this.recorder = recorder;
@@ -71,11 +71,11 @@ public final class QmpClient implements AutoCloseable {
         var result = new CompletableFuture<QmpClient>();
         Thread.ofVirtual()
                 .name("qmp-connect-" + socket.getFileName())
-                .start(() -> connect(socket, timeout, listener, recorder, result));
+                .start(() -> connectWithRetries(socket, timeout, listener, recorder, result));
         return result;
     }
 
-    private static void connect(
+    private static void connectWithRetries(
             Path socket,
             Duration timeout,
             QmpListener listener,
@@ -86,7 +86,7 @@ public final class QmpClient implements AutoCloseable {
             try {
                 var client = new QmpClient(socket.toString(), open(socket), listener, recorder);
                 Thread.ofVirtual().name("qmp-" + socket.getFileName()).start(client::readLoop);
-                client.ready
+                client.handshake
                         .orTimeout(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS)
                         .whenComplete((connectedClient, failure) ->
                                 client.completeConnect(result, connectedClient, failure));
@@ -121,7 +121,7 @@ public final class QmpClient implements AutoCloseable {
                         : QmpException.of(
                                 QmpException.Kind.TIMED_OUT,
                                 "connect",
-                                name + " is hung: it accepts connections but sends no greeting"));
+                                socketName + " is hung: it accepts connections but sends no greeting"));
     }
 
     private static SocketChannel open(Path socket) throws IOException {
@@ -173,21 +173,21 @@ public final class QmpClient implements AutoCloseable {
     }
 
     private CompletionStage<JsonNode> send(
-            String verb, String command, ObjectNode arguments, Duration timeout) {
+            String commandKey, String command, ObjectNode arguments, Duration timeout) {
         var reply = new CompletableFuture<JsonNode>();
         if (pendingCommands.size() >= MAX_PENDING_COMMANDS) {
             return notSentFailure(
-                    command, name + " left " + MAX_PENDING_COMMANDS + " commands unanswered");
+                    command, socketName + " left " + MAX_PENDING_COMMANDS + " commands unanswered");
         }
         var id = lastId.incrementAndGet();
-        var message = JSON.createObjectNode().put(verb, command).put("id", id);
+        var message = JSON.createObjectNode().put(commandKey, command).put("id", id);
         if (!arguments.isEmpty()) {
             message.set("arguments", arguments);
         }
         pendingCommands.put(id, new PendingCommand(command, reply));
         if (closed.get()) {
             pendingCommands.remove(id);
-            return notSentFailure(command, name + " is disconnected");
+            return notSentFailure(command, socketName + " is disconnected");
         }
         CompletableFuture.delayedExecutor(timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .execute(() ->
@@ -197,7 +197,7 @@ public final class QmpClient implements AutoCloseable {
                                         QmpException.Kind.TIMED_OUT,
                                         command,
                                         "no reply from "
-                                                + name
+                                                + socketName
                                                 + " within "
                                                 + timeout.toMillis()
                                                 + " ms")));
@@ -234,21 +234,21 @@ public final class QmpClient implements AutoCloseable {
 
     private void readLoop() {
         try {
-            var lines = new QmpLineReader(channel);
-            var line = lines.readLine();
+            var reader = new QmpLineReader(channel);
+            var line = reader.readLine();
             if (line == null) {
                 disconnect("closed before the greeting");
                 return;
             }
             onGreeting(parse(line));
-            while ((line = lines.readLine()) != null) {
+            while ((line = reader.readLine()) != null) {
                 dispatch(parse(line));
             }
             disconnect("end of file");
         } catch (IOException e) {
             disconnect("read failed: " + e);
         } catch (RuntimeException e) {
-            log.warn("QMP reader for {} failed", name, e);
+            log.warn("QMP reader for {} failed", socketName, e);
             disconnect("failed: " + e);
         }
     }
@@ -261,7 +261,7 @@ public final class QmpClient implements AutoCloseable {
                 return message;
             }
         } catch (JsonProcessingException e) {
-            log.debug("Invalid JSON from {}", name, e);
+            log.debug("Invalid JSON from {}", socketName, e);
         }
         throw new IOException(
                 "protocol error: expected a JSON object, but got " + abbreviate(line));
@@ -283,9 +283,9 @@ public final class QmpClient implements AutoCloseable {
         execute("qmp_capabilities", arguments, Duration.ofSeconds(10))
                 .whenComplete((_, failure) -> {
                     if (failure == null) {
-                        ready.complete(this);
+                        handshake.complete(this);
                     } else {
-                        ready.completeExceptionally(failure);
+                        handshake.completeExceptionally(failure);
                     }
                 });
     }
@@ -302,7 +302,7 @@ public final class QmpClient implements AutoCloseable {
         }
         var pendingCommand = pendingCommands.remove(message.get("id").asLong());
         if (pendingCommand == null) {
-            log.debug("{} replied after the timeout: {}", name, abbreviate(message.toString()));
+            log.debug("{} replied after the timeout: {}", socketName, abbreviate(message.toString()));
         } else if (message.has("return")) {
             pendingCommand.reply().complete(message.get("return"));
         } else {
@@ -328,16 +328,16 @@ public final class QmpClient implements AutoCloseable {
         try {
             channel.close();
         } catch (IOException e) {
-            log.debug("Could not close {}", name, e);
+            log.debug("Could not close {}", socketName, e);
         }
-        var message = name + " disconnected (" + reason + ")";
+        var message = socketName + " disconnected (" + reason + ")";
         pendingCommands.forEach((id, pendingCommand) ->
                 failPending(
                         id,
                         QmpException.of(
                                 QmpException.Kind.LOST, pendingCommand.command(), message)));
-        ready.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", message));
-        if (!ready.isCompletedExceptionally()) {
+        handshake.completeExceptionally(QmpException.of(QmpException.Kind.LOST, "connect", message));
+        if (!handshake.isCompletedExceptionally()) {
             listener.onClose(reason);
         }
     }

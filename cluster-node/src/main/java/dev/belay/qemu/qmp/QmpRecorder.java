@@ -16,20 +16,20 @@ public interface QmpRecorder {
     /**
      * Records a line.
      *
-     * @param sent true if the client sent the line, false if the server did
+     * @param isSent true if the client sent the line, false if the server did
      */
-    void recordLine(boolean sent, String json);
+    void recordLine(boolean isSent, String json);
 
     /**
      * Returns a recorder that appends one {@code {"sent":…}} or {@code {"received":…}} object per
      * line to the file. Tests can replay such a file.
      */
     static QmpRecorder toFile(Path file) {
-        return (sent, json) -> {
+        return (isSent, json) -> {
             try {
                 Files.writeString(
                         file,
-                        "{\"" + (sent ? "sent" : "received") + "\":" + json.strip() + "}\n",
+                        "{\"" + (isSent ? "sent" : "received") + "\":" + json.strip() + "}\n",
                         StandardOpenOption.CREATE,
                         StandardOpenOption.APPEND);
             } catch (IOException e) {
@@ -42,8 +42,8 @@ public interface QmpRecorder {
      * Returns a recorder for the directory in {@link #DIRECTORY_VARIABLE}, or {@link #NONE} if the
      * variable is unset.
      */
-    static QmpRecorder fromEnvironment(String name) {
+    static QmpRecorder fromEnvironment(String sessionName) {
         var directory = System.getenv(DIRECTORY_VARIABLE);
-        return directory == null ? NONE : toFile(Path.of(directory, name + ".jsonl"));
+        return directory == null ? NONE : toFile(Path.of(directory, sessionName + ".jsonl"));
     }
 }

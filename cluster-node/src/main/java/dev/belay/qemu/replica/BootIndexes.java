@@ -31,7 +31,7 @@ public final class BootIndexes {
      * the order to the firmware only at a reset, so this call does not affect that boot, even if
      * the guest has not run yet.
      */
-    public static void restoreAtNextReset(VmSpec spec, QmpClient qmp, Duration timeout) {
+    public static void restoreRegularOrderAtNextReset(VmSpec spec, QmpClient qmp, Duration timeout) {
         oneTimeBootDrive(spec)
                 .ifPresent(drive ->
                         Await.result(

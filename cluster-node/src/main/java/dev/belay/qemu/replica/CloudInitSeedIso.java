@@ -38,7 +38,7 @@ public final class CloudInitSeedIso {
     private CloudInitSeedIso() {}
 
     /** Writes the ISO to the replica's directory, if the VM uses cloud-init. */
-    public static void write(Replica replica) throws IOException {
+    public static void writeIfConfigured(Replica replica) throws IOException {
         var spec = replica.spec();
         if (spec.cloudInit().isPresent()) {
             Files.write(replica.files().cloudInitIso(), build(spec));
@@ -51,17 +51,17 @@ public final class CloudInitSeedIso {
         var network = spec.cloudNetwork();
         // cloud-init expects YAML, of which JSON is a subset.
         var metadata =
-                QmpClient.arguments().put("instance-id", cloudInit.instance().orElse(vm.value()));
+                QmpClient.arguments().put("instance-id", cloudInit.instanceId().orElse(vm.value()));
         metadata.put("local-hostname", cloudInit.hostname().orElse(vm.value()));
         cloudInit.sshKeys().forEach(metadata.putArray("public-keys")::add);
         var files = new TreeMap<String, byte[]>();
-        files.put("META-DATA", bytes(metadata.toString()));
+        files.put("META-DATA", utf8(metadata.toString()));
         // The "{}" avoids a cloud-init warning about empty user data. It is omitted for older VMs
         // (CloudNetwork.NONE), whose ISO must match the ISO that Belay 0.2.0 builds on another
         // server.
         files.put(
                 "USER-DATA",
-                bytes(
+                utf8(
                         cloudInit
                                 .userData()
                                 .orElse(
@@ -71,12 +71,12 @@ public final class CloudInitSeedIso {
         if (network.refreshNetwork().orElse(false)) {
             files.put(
                     "VENDOR-DATA",
-                    bytes(
+                    utf8(
                             "#cloud-config\nupdates: {network: {when: [boot-new-instance, boot]}}\n"));
         }
         network.networkConfig()
                 .or(() -> network.address().map(address -> staticNetworkConfig(spec, address)))
-                .ifPresent(config -> files.put("NETWORK-CONFIG", bytes(config)));
+                .ifPresent(config -> files.put("NETWORK-CONFIG", utf8(config)));
         return buildImage(files);
     }
 
@@ -99,7 +99,7 @@ public final class CloudInitSeedIso {
         return config.toString();
     }
 
-    private static byte[] bytes(String text) {
+    private static byte[] utf8(String text) {
         return text.getBytes(UTF_8);
     }
 
@@ -113,12 +113,12 @@ public final class CloudInitSeedIso {
         for (var file : files.entrySet()) {
             int size = file.getValue().length;
             putDirectoryRecord(
-                    rootDirectory, bytes(file.getKey() + ".;1"), blockCount, size, false);
+                    rootDirectory, utf8(file.getKey() + ".;1"), blockCount, size, false);
             blockCount += Math.ceilDiv(size, BLOCK_SIZE);
         }
         var image = ByteBuffer.allocate(blockCount * BLOCK_SIZE);
         image.put(VOLUME_DESCRIPTOR_BLOCK * BLOCK_SIZE, volumeDescriptor(blockCount));
-        image.put(TERMINATOR_BLOCK * BLOCK_SIZE, bytes("\0" + STANDARD_ID + "\1"))
+        image.put(TERMINATOR_BLOCK * BLOCK_SIZE, utf8("\0" + STANDARD_ID + "\1"))
                 .put(TERMINATOR_BLOCK * BLOCK_SIZE, (byte) 0xff);
         image.put(PATH_TABLE_BLOCK * BLOCK_SIZE, pathTable(ByteOrder.LITTLE_ENDIAN));
         image.put((PATH_TABLE_BLOCK + 1) * BLOCK_SIZE, pathTable(ByteOrder.BIG_ENDIAN));
@@ -133,7 +133,7 @@ public final class CloudInitSeedIso {
 
     private static byte[] volumeDescriptor(int totalBlocks) {
         var volume = ByteBuffer.allocate(BLOCK_SIZE);
-        volume.put(bytes("\1" + STANDARD_ID + "\1\0"));
+        volume.put(utf8("\1" + STANDARD_ID + "\1\0"));
         putPaddedText(volume, "", 32);
         putPaddedText(volume, "CIDATA", 32);
         skip(volume, 8);
@@ -149,8 +149,8 @@ public final class CloudInitSeedIso {
         // The volume set, publisher, preparer and application IDs, and three file IDs, are left
         // blank.
         putPaddedText(volume, "", 4 * 128 + 3 * 37);
-        for (int date = 0; date < 4; date++) {
-            volume.put(bytes("0".repeat(16))).put((byte) 0);
+        for (int dateField = 0; dateField < 4; dateField++) {
+            volume.put(utf8("0".repeat(16))).put((byte) 0);
         }
         volume.put((byte) 1);
         return volume.array();
@@ -192,7 +192,7 @@ public final class CloudInitSeedIso {
     }
 
     private static void putPaddedText(ByteBuffer buffer, String text, int length) {
-        buffer.put(bytes(text + " ".repeat(length - text.length())));
+        buffer.put(utf8(text + " ".repeat(length - text.length())));
     }
 
     private static void skip(ByteBuffer buffer, int count) {

@@ -29,23 +29,23 @@ public final class DiskNodes {
     static List<ObjectNode> forStorageDaemon(DiskSpec disk, int index, Path path) {
         return List.of(
                 fileNode(disk, "file" + index, path),
-                lockNode(disk, index).put("image", "file" + index),
-                node(disk, DiskFiles.format(disk), "leg" + index).put("file", "lock" + index));
+                exclusiveLockNode(disk, index).put("image", "file" + index),
+                blockNode(disk, DiskFiles.format(disk), "leg" + index).put("file", "lock" + index));
     }
 
     static ObjectNode forFastPath(String name, DiskSpec disk, int index, Path path) {
         if (disk.kind() == DiskKind.MIRRORED) {
             return fileNode(disk, name, path).put("locking", "off");
         }
-        return node(disk, DiskFiles.format(disk), name)
+        return blockNode(disk, DiskFiles.format(disk), name)
                 .set(
                         "file",
-                        lockNode(disk, index).set("image", fileNode(disk, "file" + index, path)));
+                        exclusiveLockNode(disk, index).set("image", fileNode(disk, "file" + index, path)));
     }
 
     private static ObjectNode fileNode(DiskSpec disk, String name, Path path) {
         boolean useDirectIo = DiskFiles.supportsDirectIo(path);
-        var file = node(disk, "file", name).put("filename", path.toString());
+        var file = blockNode(disk, "file", name).put("filename", path.toString());
         // Without locks, a second writer would go undetected. Only an ephemeral disk can do without
         // a lock, because no other process uses its file.
         file.put("locking", disk.kind() == DiskKind.EPHEMERAL ? "auto" : "on");
@@ -67,13 +67,13 @@ public final class DiskNodes {
      * Returns a filter node whose only purpose is to make the file lock exclusive. NBD exports and
      * the raw driver allow other writers, so two servers could otherwise lock the same file.
      */
-    private static ObjectNode lockNode(DiskSpec disk, int index) {
-        var node = node(disk, "blkdebug", "lock" + index);
+    private static ObjectNode exclusiveLockNode(DiskSpec disk, int index) {
+        var node = blockNode(disk, "blkdebug", "lock" + index);
         node.putArray("unshare-child-perms").add("write").add("resize");
         return node;
     }
 
-    private static ObjectNode node(DiskSpec disk, String driver, String name) {
+    private static ObjectNode blockNode(DiskSpec disk, String driver, String name) {
         var node =
                 QmpClient.arguments()
                         .put("driver", driver)

@@ -5,7 +5,7 @@ import dev.belay.qemu.guest.GuestPauseTracker;
 import dev.belay.qemu.guest.GuestScreenshot;
 import dev.belay.qemu.guest.GuestSocket;
 import dev.belay.qemu.runtime.ReplicaFiles;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.GuestEndpoint;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -25,27 +25,27 @@ public final class GuestChannelFactory {
     }
 
     /** Opens a channel to the endpoint. This method blocks briefly. */
-    public GuestChannel open(GuestEndpoint endpoint) throws IOException {
+    public DataChannel open(GuestEndpoint endpoint) throws IOException {
         var files = replica.files();
         return switch (endpoint) {
             case SCREEN -> connect(endpoint, files.vncSocket());
             case CONSOLE -> new BufferedConsoleChannel(connect(endpoint, files.consoleSocket()));
             case FILES -> GuestFreezeSession.begin(replica);
-            case ADDRESSES -> GuestAddresses.of(replica);
+            case ADDRESSES -> GuestAddressChannel.query(replica);
             case PICTURE -> {
-                var qemu = replica.qmp();
-                if (qemu == null || !Files.exists(files.vncSocket())) {
+                var qmp = replica.qmp();
+                if (qmp == null || !Files.exists(files.vncSocket())) {
                     throw missingEndpointException(endpoint);
                 }
                 yield GuestScreenshot.take(
-                        qemu,
-                        files.grants(ReplicaFiles.Role.QEMU),
+                        qmp,
+                        files.accessGrants(ReplicaFiles.Role.QEMU),
                         files.screenshot(screenshotCounter.incrementAndGet()));
             }
         };
     }
 
-    private GuestChannel connect(GuestEndpoint endpoint, Path socket) throws IOException {
+    private DataChannel connect(GuestEndpoint endpoint, Path socket) throws IOException {
         if (!Files.exists(socket)) {
             throw missingEndpointException(endpoint);
         }
@@ -53,7 +53,7 @@ public final class GuestChannelFactory {
     }
 
     private HypervisorException missingEndpointException(GuestEndpoint endpoint) {
-        var vm = replica.runRight().vm();
+        var vm = replica.replicaId().vm();
         return new HypervisorException(
                 endpoint == GuestEndpoint.CONSOLE
                         ? "VM '%s' was started by an older Belay version without serial console input; stop and start the VM"

@@ -56,11 +56,11 @@ final class GuestClock {
         this.replica = replica;
     }
 
-    synchronized void onEvent(String name, long now) {
+    synchronized void onQmpEvent(String name, long nowNanos) {
         if (name.equals("STOP")) {
-            pausedAtNanos = now;
+            pausedAtNanos = nowNanos;
         } else if (name.equals("RESUME") && pausedAtNanos != 0) {
-            lagNanos += now - pausedAtNanos;
+            lagNanos += nowNanos - pausedAtNanos;
             pausedAtNanos = 0;
         } else if (name.equals("RESET")) {
             // A booting guest reads the current time from the host.
@@ -69,7 +69,7 @@ final class GuestClock {
     }
 
     /** Returns the clock's lag if it is at least a second and the last correction failed. */
-    Optional<Duration> lag() {
+    Optional<Duration> uncorrectedLag() {
         var lag = Duration.ofNanos(currentLagNanos());
         return lastCorrectionFailed && lag.compareTo(MIN_REPORTED_LAG) >= 0
                 ? Optional.of(lag)
@@ -79,7 +79,7 @@ final class GuestClock {
     /** Starts correcting the clock in the background until the replica terminates. */
     void start() {
         if (replica.spec().guestAgent() && started.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("clock-" + replica.runRight().vm()).start(this::run);
+            Thread.ofVirtual().name("clock-" + replica.replicaId().vm()).start(this::run);
         }
     }
 
@@ -120,17 +120,17 @@ final class GuestClock {
     private boolean tryCorrect() {
         long correctedLagNanos = currentLagNanos();
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
-            if (agent.isFrozen()) {
+            if (agent.areFileSystemsFrozen()) {
                 if (replica.isFreezeInProgress()) {
                     return true;
                 }
                 // No freeze is in progress on this server. The freeze is left over from a Belay
                 // crash or from before a migration.
                 agent.thaw();
-                log.warn("{}: thawed file systems that had been left frozen", replica.runRight());
+                log.warn("{}: thawed file systems that had been left frozen", replica.replicaId());
             }
-            if (needsCorrection(replica.spec().guestOs(), agent.time(), Instant.now())) {
-                agent.setTime(Instant.now());
+            if (needsCorrection(replica.spec().guestOs(), agent.guestTime(), Instant.now())) {
+                agent.setGuestTime(Instant.now());
             }
             onCorrected(correctedLagNanos);
             lastCorrectionFailed = false;
@@ -139,7 +139,7 @@ final class GuestClock {
             log.atLevel(lastCorrectionFailed ? Level.DEBUG : Level.INFO)
                     .log(
                             "{}: the guest clock may be behind because the guest agent did not set it: {}",
-                            replica.runRight(),
+                            replica.replicaId(),
                             e.getMessage());
             lastCorrectionFailed = true;
             return false;

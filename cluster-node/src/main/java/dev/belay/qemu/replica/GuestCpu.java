@@ -55,20 +55,20 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
      * CPU: under KVM the guest sees the host's vendor, and QEMU drops any features that the host
      * lacks. This method blocks.
      */
-    public static GuestCpu of(QemuSettings settings) {
-        return from(probe(settings, settings.cpu()), describeModel(settings.cpu(), hostCpuName()));
+    public static GuestCpu detect(QemuSettings settings) {
+        return fromProbeResult(probe(settings, settings.cpu()), describeModel(settings.cpu(), hostCpuName()));
     }
 
     /**
      * Runs further probes for Hyper-V enlightenments and TSC scaling, and adds the results. This
      * method blocks.
      */
-    public GuestCpu withCapabilities(QemuSettings settings) {
+    public GuestCpu withProbedCapabilities(QemuSettings settings) {
         boolean isKvm = accelerator.equals("kvm");
         var flags = new ArrayList<>(identity.flags());
         // Assume Hyper-V support unless QEMU explicitly rejects it, because a wrong "unsupported"
         // would keep VMs off this server. Emulation accepts the flags and ignores them.
-        if (!isKvm || !refusesHyperV(settings)) {
+        if (!isKvm || !qemuRejectsHyperV(settings)) {
             flags.addAll(CpuFlags.HYPER_V);
         }
         // Probe with half the host's TSC frequency, because KVM can emulate a higher frequency even
@@ -87,7 +87,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         return new GuestCpu(accelerator, identity.withCapabilities(flags, supportsTscScaling));
     }
 
-    private static boolean refusesHyperV(QemuSettings settings) {
+    private static boolean qemuRejectsHyperV(QemuSettings settings) {
         var result =
                 probe(
                         settings,
@@ -134,7 +134,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
         return String.join(",", parts);
     }
 
-    static GuestCpu from(Tool.Result probeResult, String model) {
+    static GuestCpu fromProbeResult(Tool.Result probeResult, String model) {
         var replies = StoredJson.MAPPER.createObjectNode();
         for (var line :
                 probeResult
@@ -172,7 +172,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                         replies.path("vendor").asText(),
                         replies.path("missing").valueStream().map(JsonNode::asText).toList(),
                         replies.path("rate").asLong() / 1000,
-                        CpuLevel.highest(features),
+                        CpuLevel.highestSupportedBy(features),
                         features.isEmpty()
                                 ? ""
                                 : Sha256.hex(String.join(" ", features)).substring(0, 8),

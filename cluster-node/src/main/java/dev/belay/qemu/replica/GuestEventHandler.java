@@ -33,7 +33,7 @@ final class GuestEventHandler {
     private static final String IO_ERROR_PAUSE_REASON = "QEMU paused the guest after an I/O error";
 
     private final Manifest manifest;
-    private final Consumer<ReplicaEvent> observer;
+    private final Consumer<ReplicaEvent> eventSink;
     private final AtomicBoolean panicked = new AtomicBoolean();
     private final Set<String> failedDisks = ConcurrentHashMap.newKeySet();
     private volatile boolean guestStarted;
@@ -42,7 +42,7 @@ final class GuestEventHandler {
     /** Supplies null while the replica is unpaired. */
     private final Supplier<@Nullable PairListener> pairListener;
 
-    private final DiskErrorRetrier retrier;
+    private final DiskErrorRetrier diskErrorRetrier;
     private final DiskFullHandler diskFullHandler;
     private final GuestCrashDetector crashDetector;
     private final Runnable resumeGuest;
@@ -54,9 +54,9 @@ final class GuestEventHandler {
      * @param resumeGuest resumes a guest that is paused on a disk error, if that is currently
      *     allowed
      * @param quitQemu terminates QEMU after the guest has powered off
-     * @param diskFile returns a disk's file by index, or empty if it is on another server
+     * @param diskFileLookup returns a disk's file by index, or empty if it is on another server
      * @param isRunning whether the VM still runs on this server
-     * @param isPaused whether the guest is paused on a disk error
+     * @param isPausedByIoError whether the guest is paused on a disk error
      */
     GuestEventHandler(
             Manifest manifest,
@@ -64,20 +64,20 @@ final class GuestEventHandler {
             Supplier<@Nullable PairListener> pairListener,
             Runnable resumeGuest,
             Runnable quitQemu,
-            IntFunction<Optional<Path>> diskFile,
+            IntFunction<Optional<Path>> diskFileLookup,
             BooleanSupplier isRunning,
-            BooleanSupplier isPaused,
-            Consumer<ReplicaEvent> observer) {
+            BooleanSupplier isPausedByIoError,
+            Consumer<ReplicaEvent> eventSink) {
         this.pairListener = pairListener;
-        this.retrier = new DiskErrorRetrier(resumeGuest);
+        this.diskErrorRetrier = new DiskErrorRetrier(resumeGuest);
         this.diskFullHandler =
                 new DiskFullHandler(
-                        diskFile, isRunning, isPaused, resumeGuest, this::onWaitingForSpace);
+                        diskFileLookup, isRunning, isPausedByIoError, resumeGuest, this::onWaitingForSpace);
         this.resumeGuest = resumeGuest;
         this.quitQemu = quitQemu;
         this.manifest = manifest;
         this.crashDetector = crashDetector;
-        this.observer = observer;
+        this.eventSink = eventSink;
         this.guestStarted = manifest.phase() == Manifest.Phase.RUNNING;
     }
 
@@ -104,7 +104,7 @@ final class GuestEventHandler {
         var listener = pairListener.get();
         if (listener != null && listener.isInLockstep()) {
             if (listener.isPrimary()) {
-                observer.accept(new ReplicaEvent.PoweredOff(manifest.runRight()));
+                eventSink.accept(new ReplicaEvent.PoweredOff(manifest.replicaId()));
             }
         } else {
             poweredOff = true;
@@ -139,13 +139,13 @@ final class GuestEventHandler {
             case "BLOCK_IO_ERROR" -> onIoError(data);
             case "QUORUM_REPORT_BAD" -> recordIfReadError(data.path("type"));
             case "BLOCK_JOB_ERROR" -> recordIfReadError(data.path("operation"));
-            default -> log.debug("{} {} {}", manifest.runRight(), name, data);
+            default -> log.debug("{} {} {}", manifest.replicaId(), name, data);
         }
     }
 
     private void recordIfReadError(JsonNode operation) {
         if (operation.asText().equals("read")) {
-            retrier.onReadError();
+            diskErrorRetrier.onReadError();
         }
     }
 
@@ -170,10 +170,10 @@ final class GuestEventHandler {
     }
 
     private void onReadErrorPassedToGuest(int diskIndex, String reason) {
-        retrier.onReadError();
+        diskErrorRetrier.onReadError();
         log.warn(
                 "{}: read error on disk {}, and no other copy is available: {}",
-                manifest.runRight(),
+                manifest.replicaId(),
                 diskIndex,
                 reason);
         var listener = pairListener.get();
@@ -185,26 +185,26 @@ final class GuestEventHandler {
 
     void onPanic() {
         if (panicked.compareAndSet(false, true)) {
-            observer.accept(new ReplicaEvent.Panicked(manifest.runRight()));
+            eventSink.accept(new ReplicaEvent.Panicked(manifest.replicaId()));
         }
     }
 
-    private void onPausedByIoError(int diskIndex, String reason, boolean isFull) {
+    private void onPausedByIoError(int diskIndex, String reason, boolean isDiskFull) {
         var listener = pairListener.get();
         // "Borrowing" means that the guest runs on the peer's disks only. There is no other copy to
         // switch to, so the guest must wait for free space. A loss of the peer's disks is reported
         // separately.
-        boolean isBorrowedDiskFull = isFull && listener != null && listener.isBorrowing();
+        boolean isBorrowedDiskFull = isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
         if (!isBorrowedDiskFull && listener != null && listener.tryHandleIoError()) {
             return;
         }
         if (listener != null && listener.isInLockstep()) {
             // Do not wait or retry, because the lockstep peer can continue immediately.
             reportDiskFailure(diskIndex, reason);
-        } else if (isFull) {
+        } else if (isDiskFull) {
             diskFullHandler.onDiskFull(diskIndex, diskName(diskIndex));
         } else {
-            retrier.onGuestPaused(() -> reportDiskFailure(diskIndex, reason));
+            diskErrorRetrier.onGuestPaused(() -> reportDiskFailure(diskIndex, reason));
         }
     }
 
@@ -214,8 +214,8 @@ final class GuestEventHandler {
      */
     private void onWaitingForSpace(String reason) {
         var listener = pairListener.get();
-        if (listener != null && !listener.isBorrowing()) {
-            observer.accept(new ReplicaEvent.DiskUnresponsive(manifest.runRight(), reason));
+        if (listener != null && !listener.isBorrowingMirrorDisks()) {
+            eventSink.accept(new ReplicaEvent.DiskUnresponsive(manifest.replicaId(), reason));
         }
     }
 
@@ -234,7 +234,7 @@ final class GuestEventHandler {
     private void reportDiskFailure(int diskIndex, String reason) {
         var name = diskName(diskIndex);
         if (guestStarted && failedDisks.add(name)) {
-            observer.accept(new ReplicaEvent.DiskFailed(manifest.runRight(), name, reason));
+            eventSink.accept(new ReplicaEvent.DiskFailed(manifest.replicaId(), name, reason));
         }
     }
 

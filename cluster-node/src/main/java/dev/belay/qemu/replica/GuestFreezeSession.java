@@ -3,7 +3,7 @@ package dev.belay.qemu.replica;
 import dev.belay.os.Await;
 import dev.belay.os.TimeMark;
 import dev.belay.qemu.guest.GuestAgent;
-import dev.belay.replica.GuestChannel;
+import dev.belay.replica.DataChannel;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
 import java.time.Duration;
@@ -18,7 +18,7 @@ import org.slf4j.LoggerFactory;
  * migrates during a freeze, {@link GuestClock} thaws the file systems when it next contacts the
  * guest agent.
  */
-final class GuestFreezeSession implements GuestChannel {
+final class GuestFreezeSession implements DataChannel {
     private static final Logger log = LoggerFactory.getLogger(GuestFreezeSession.class);
 
     /** Detects a missing guest agent without waiting for the whole freeze timeout. */
@@ -55,8 +55,8 @@ final class GuestFreezeSession implements GuestChannel {
         var session = new GuestFreezeSession(replica);
         // Start this thread first, so that the file systems are thawed whatever happens next.
         Thread.ofVirtual()
-                .name("quiet-" + replica.runRight().vm())
-                .start(() -> session.thawAfter(maxDuration));
+                .name("quiet-" + replica.replicaId().vm())
+                .start(() -> session.thawOnCloseOrTimeout(maxDuration));
         try {
             session.freeze(freezeTimeout);
             return session;
@@ -88,26 +88,26 @@ final class GuestFreezeSession implements GuestChannel {
         }
     }
 
-    private void thawAfter(Duration maxDuration) {
+    private void thawOnCloseOrTimeout(Duration maxDuration) {
         try {
             freezeAttempted.await();
             if (!thawRequested.await(maxDuration.toMillis(), TimeUnit.MILLISECONDS)) {
                 log.warn(
                         "{}: file systems were frozen for too long; thawing them",
-                        replica.runRight());
+                        replica.replicaId());
                 thawRequested.countDown();
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
         boolean isWarningLogged = false;
-        while (mayBeFrozen && replica.hasActiveGuest() && !thaw(isWarningLogged)) {
+        while (mayBeFrozen && replica.hasActiveGuest() && !tryThaw(isWarningLogged)) {
             isWarningLogged = true;
         }
         replica.endFreeze();
     }
 
-    private boolean thaw(boolean isWarningLogged) {
+    private boolean tryThaw(boolean isWarningLogged) {
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
             agent.thaw();
             return true;
@@ -115,7 +115,7 @@ final class GuestFreezeSession implements GuestChannel {
             if (!isWarningLogged) {
                 log.warn(
                         "{}: could not thaw the file systems; retrying: {}",
-                        replica.runRight(),
+                        replica.replicaId(),
                         e.getMessage());
             }
             return !Await.sleepMillis(THAW_RETRY_MILLIS);

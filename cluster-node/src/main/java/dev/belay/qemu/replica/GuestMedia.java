@@ -37,15 +37,15 @@ public final class GuestMedia {
 
     private volatile List<CdromSpec> currentDrives = List.of();
 
-    private volatile Optional<String> problem = Optional.empty();
+    private volatile Optional<String> lastChangeError = Optional.empty();
 
     GuestMedia(Replica replica) {
         this.replica = replica;
     }
 
     /** Returns a user-facing message if the last ISO change failed. */
-    public Optional<String> problem() {
-        return problem;
+    public Optional<String> lastChangeError() {
+        return lastChangeError;
     }
 
     /**
@@ -53,7 +53,7 @@ public final class GuestMedia {
      * now, because the copy might read different ISO contents.
      */
     public Optional<String> replicationObstacle() {
-        return problem()
+        return lastChangeError()
                 .or(() ->
                         changeInProgress.get()
                                 ? Optional.of("An ISO change is in progress")
@@ -79,7 +79,7 @@ public final class GuestMedia {
             var fileKey = Files.readAttributes(iso, BasicFileAttributes.class).fileKey();
             return openFiles.anyMatch(file -> hasFileKey(file, fileKey));
         } catch (IOException e) {
-            log.debug("Could not list the open files of {}", replica.runRight(), e);
+            log.debug("Could not list the open files of {}", replica.replicaId(), e);
             return true;
         }
     }
@@ -100,7 +100,7 @@ public final class GuestMedia {
     public void reconcile(List<CdromSpec> drives) {
         if (!drives.equals(currentDrives) && changeInProgress.compareAndSet(false, true)) {
             Thread.ofVirtual()
-                    .name("media-" + replica.runRight().vm())
+                    .name("media-" + replica.replicaId().vm())
                     .start(() -> changeAll(drives));
         }
     }
@@ -115,13 +115,13 @@ public final class GuestMedia {
                         index, drives.get(index), Optional.ofNullable(insertedNodes.get(index)));
             }
             currentDrives = drives;
-            problem = Optional.empty();
+            lastChangeError = Optional.empty();
         } catch (QmpException | HypervisorException e) {
             var message = "Could not change the ISO in a CD drive: " + e.getMessage();
-            if (!problem.equals(Optional.of(message))) {
-                log.warn("{}: {}", replica.runRight(), message);
+            if (!lastChangeError.equals(Optional.of(message))) {
+                log.warn("{}: {}", replica.replicaId(), message);
             }
-            problem = Optional.of(message);
+            lastChangeError = Optional.of(message);
         } finally {
             changeInProgress.set(false);
         }
@@ -131,10 +131,10 @@ public final class GuestMedia {
     private Map<Integer, String> queryInsertedNodes() {
         var nodes = new HashMap<Integer, String>();
         for (var device : Await.result(client().execute("query-block", COMMAND_TIMEOUT))) {
-            var drive = DRIVE_PATH.matcher(device.path("qdev").asText());
-            if (drive.matches() && device.has("inserted")) {
+            var driveMatcher = DRIVE_PATH.matcher(device.path("qdev").asText());
+            if (driveMatcher.matches() && device.has("inserted")) {
                 nodes.put(
-                        Integer.parseInt(drive.group(1)),
+                        Integer.parseInt(driveMatcher.group(1)),
                         device.path("inserted").path("node-name").asText());
             }
         }
@@ -145,31 +145,31 @@ public final class GuestMedia {
      * Changes one ISO, forcing the tray open even if the guest has locked it. The new file is
      * opened first, so that the old ISO stays in place if that fails.
      */
-    private void changeDrive(int index, CdromSpec drive, Optional<String> oldNode) {
-        var iso = drive.image().map(path -> QemuCommand.isoNode(index, path));
-        var newNode = iso.map(node -> node.path("node-name").asText());
-        if (newNode.equals(oldNode)) {
+    private void changeDrive(int index, CdromSpec drive, Optional<String> oldNodeName) {
+        var newNodeOptions = drive.image().map(path -> QemuCommand.isoNode(index, path));
+        var newNodeName = newNodeOptions.map(node -> node.path("node-name").asText());
+        if (newNodeName.equals(oldNodeName)) {
             return;
         }
         replica.files()
-                .grants(ReplicaFiles.Role.QEMU)
+                .accessGrants(ReplicaFiles.Role.QEMU)
                 .set("medium", drive.image().map(AccessGrant::read).stream().toList());
-        iso.ifPresent(node -> {
+        newNodeOptions.ifPresent(node -> {
             // An earlier attempt may have added the node already.
-            removeNode(node.path("node-name").asText());
+            tryRemoveNode(node.path("node-name").asText());
             run("blockdev-add", node);
         });
         run("blockdev-open-tray", driveArguments(index).put("force", true));
-        if (oldNode.isPresent()) {
+        if (oldNodeName.isPresent()) {
             run("blockdev-remove-medium", driveArguments(index));
-            removeNode(oldNode.get());
+            tryRemoveNode(oldNodeName.get());
         }
-        newNode.ifPresent(node ->
+        newNodeName.ifPresent(node ->
                 run("blockdev-insert-medium", driveArguments(index).put("node-name", node)));
         run("blockdev-close-tray", driveArguments(index));
         log.info(
                 "{} now has {} in CD drive '{}'",
-                replica.runRight(),
+                replica.replicaId(),
                 drive.image().orElse("nothing"),
                 drive.name());
     }
@@ -178,7 +178,7 @@ public final class GuestMedia {
         return QmpClient.arguments().put("id", QemuCommand.CD_DRIVE_ID_PREFIX + index);
     }
 
-    private void removeNode(String name) {
+    private void tryRemoveNode(String name) {
         try {
             run("blockdev-del", QmpClient.arguments().put("node-name", name));
         } catch (QmpException e) {
@@ -198,7 +198,7 @@ public final class GuestMedia {
             throw QmpException.of(
                     QmpException.Kind.NOT_SENT,
                     "connect",
-                    "QEMU for " + replica.runRight() + " is not responding");
+                    "QEMU for " + replica.replicaId() + " is not responding");
         }
         return client;
     }

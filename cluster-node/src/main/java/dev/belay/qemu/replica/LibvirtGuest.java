@@ -38,7 +38,7 @@ public final class LibvirtGuest {
      * can find the directory after a crash.
      */
     public StartDirectory createStartDirectory() throws IOException {
-        var directory = StartDirectory.random();
+        var directory = StartDirectory.withRandomName();
         var link = replica.files().libvirtLink();
         Files.deleteIfExists(link);
         Files.createSymbolicLink(link, directory.path());
@@ -49,23 +49,23 @@ public final class LibvirtGuest {
     /**
      * Starts a paused QEMU through libvirt and returns its process.
      *
-     * @param arguments QEMU arguments that define the disks' block nodes, plus {@code -incoming}
+     * @param extraArgs QEMU arguments that define the disks' block nodes, plus {@code -incoming}
      *     for a migration target
      */
-    public ProcessId launchQemu(StartDirectory directory, List<String> arguments)
+    public ProcessId launchQemu(StartDirectory directory, List<String> extraArgs)
             throws IOException {
         var identityArg =
                 StartDefinition.IDENTITY_ARG_PREFIX
                         + QemuCommand.escapeOption(replica.files().dir() + "/");
-        var qemuArgs = new ArrayList<>(arguments);
+        var qemuArgs = new ArrayList<>(extraArgs);
         qemuArgs.addAll(List.of("-object", identityArg));
-        spec().flashDiskIndex()
+        spec().uefiVariablesDiskIndex()
                 .ifPresent(diskIndex ->
                         qemuArgs.addAll(
                                 List.of(
                                         "-machine",
                                         "pflash1=" + QemuCommand.topNodeName(diskIndex))));
-        create(
+        createPausedDomain(
                 new StartDefinition(spec(), directory)
                         .forQemu(replica.taps(), qemuArgs)
                         .withSerialLog(replica.files().serialLog()),
@@ -104,7 +104,7 @@ public final class LibvirtGuest {
                                         timeout)));
     }
 
-    void create(StartDefinition definition, StartDirectory directory) throws IOException {
+    void createPausedDomain(StartDefinition definition, StartDirectory directory) throws IOException {
         try (var domain = LockedDomain.lock(spec().adopted().orElseThrow().uuid())) {
             domain.define(spec());
             domain.createPaused(spec(), definition, directory);
@@ -134,7 +134,7 @@ public final class LibvirtGuest {
      */
     public static boolean mayHaveDomain(Path runDir, VmName vm) {
         return ReplicaFiles.listForVm(runDir, vm).stream()
-                .anyMatch(files -> files.startDirectory().isPresent());
+                .anyMatch(files -> files.libvirtStartDirectory().isPresent());
     }
 
     /**
@@ -142,7 +142,7 @@ public final class LibvirtGuest {
      * idempotent.
      */
     static void cleanUp(ReplicaFiles files, VmSpec spec) {
-        var directory = files.startDirectory();
+        var directory = files.libvirtStartDirectory();
         if (directory.isEmpty()) {
             return;
         }

@@ -29,7 +29,7 @@ public interface PairListener {
     boolean isPrimary();
 
     /** Returns true if the guest runs on the peer's disks instead of the local disks. */
-    boolean isBorrowing();
+    boolean isBorrowingMirrorDisks();
 
     /** Returns true if the caller may resume the guest after a disk error. */
     boolean canResumeGuest();

@@ -56,9 +56,9 @@ public final class PowerButton {
      * @return a user-facing reason for killing the guest, or empty if it powered off
      */
     public Optional<String> pressUntilPoweredOff(Duration timeout) {
-        var startNanos = TimeMark.now();
+        var startTime = TimeMark.now();
         shortenTimeout(timeout);
-        var lastRunningNanos = startNanos;
+        var lastSeenRunning = startTime;
         boolean isPausedTooLong = false;
         for (var remaining = remainingTime();
                 remaining.isPositive() && !isPausedTooLong;
@@ -75,13 +75,13 @@ public final class PowerButton {
                 return Optional.empty();
             }
             requestAgentShutdownAsync();
-            lastRunningNanos = status.equals("running") ? TimeMark.now() : lastRunningNanos;
-            isPausedTooLong = lastRunningNanos.isOlderThan(MAX_PAUSE);
+            lastSeenRunning = status.equals("running") ? TimeMark.now() : lastSeenRunning;
+            isPausedTooLong = lastSeenRunning.isOlderThan(MAX_PAUSE);
         }
         return Optional.of(
                 "killed after %d s: the guest %s"
                         .formatted(
-                                startNanos.elapsed().plusMillis(500).toSeconds(),
+                                startTime.elapsed().plusMillis(500).toSeconds(),
                                 isPausedTooLong ? "was paused" : "did not shut down"));
     }
 
@@ -91,18 +91,18 @@ public final class PowerButton {
                 && replica.hasActiveGuest()
                 && agentRequestPending.compareAndSet(false, true)) {
             Thread.ofVirtual()
-                    .name("shut-down-" + replica.runRight().vm())
+                    .name("shut-down-" + replica.replicaId().vm())
                     .start(this::requestAgentShutdown);
         }
     }
 
     private void requestAgentShutdown() {
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
-            agent.shutDown();
+            agent.shutDownGuest();
         } catch (IOException e) {
             log.debug(
                     "{}: the guest agent did not acknowledge the shutdown: {}",
-                    replica.runRight(),
+                    replica.replicaId(),
                     e.getMessage());
         } finally {
             agentRequestPending.set(false);

@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.input.Mappers;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.CpuFlags;
 import dev.belay.model.spec.DiskBus;
 import dev.belay.model.spec.DiskKind;
@@ -59,7 +59,7 @@ public final class QemuCommand {
     static final String CD_DRIVE_ID_PREFIX = "cdrom";
 
     private static final String USB_SLOT = "0x1d";
-    private static final String SANDBOX =
+    private static final String SANDBOX_OPTIONS =
             "on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny";
 
     /**
@@ -80,23 +80,23 @@ public final class QemuCommand {
     /**
      * Returns the QEMU command line for a VM that runs on its local disk copies.
      *
-     * @param machine a versioned machine type
+     * @param machineType a versioned machine type
      */
     public static List<String> qemuArgs(
             QemuSettings settings,
-            String machine,
-            RunRight runRight,
+            String machineType,
+            ReplicaId replicaId,
             VmSpec spec,
             ReplicaFiles files,
             List<String> taps,
             int nbdPort) {
         return qemuArgs(
                 settings,
-                machine,
+                machineType,
                 spec,
                 files,
                 taps,
-                index -> localDiskArgs(settings, runRight.epoch(), spec, index, nbdPort));
+                index -> localDiskArgs(settings, replicaId.epoch(), spec, index, nbdPort));
     }
 
     /**
@@ -107,12 +107,12 @@ public final class QemuCommand {
      */
     public static List<String> qemuArgs(
             QemuSettings settings,
-            String machine,
+            String machineType,
             VmSpec spec,
             ReplicaFiles files,
             List<String> taps,
             IntFunction<List<String>> diskNodeArgs) {
-        var args = commonArgs(settings, machine, spec, files, List.of("-S"));
+        var args = commonArgs(settings, machineType, spec, files, List.of("-S"));
         for (var index = 0; index < spec.nics().size(); index++) {
             addNic(spec, index, taps.get(index), args);
         }
@@ -129,20 +129,20 @@ public final class QemuCommand {
      */
     public static List<String> commonArgs(
             QemuSettings settings,
-            String machine,
+            String machineType,
             VmSpec spec,
             ReplicaFiles files,
             List<String> startupArgs) {
         var args = new ArrayList<String>();
         args.add(settings.qemuBinary().toString());
         args.addAll(List.of("-name", "guest=" + spec.name()));
-        args.addAll(List.of("-machine", machineOption(settings, machine, spec)));
+        args.addAll(List.of("-machine", machineOption(settings, machineType, spec)));
         settings.uefi()
                 .firmwareImage(spec.firmware())
                 .ifPresent(firmwareImage ->
                         args.addAll(
                                 List.of("-blockdev", uefiFirmwareNode(firmwareImage).toString())));
-        if (spec.flashDiskIndex().isPresent()) {
+        if (spec.uefiVariablesDiskIndex().isPresent()) {
             // Only the firmware may write to the flash. Otherwise the guest OS could change the
             // Secure Boot keys.
             args.addAll(List.of("-global", "driver=cfi.pflash01,property=secure,value=on"));
@@ -152,7 +152,7 @@ public final class QemuCommand {
         args.addAll(List.of("-smp", Integer.toString(spec.cpus())));
         args.addAll(List.of("-nodefaults", "-no-user-config", "-display", "none"));
         if (settings.confinement().enabled()) {
-            args.addAll(List.of("-sandbox", SANDBOX));
+            args.addAll(List.of("-sandbox", SANDBOX_OPTIONS));
         }
         if (!spec.hasVapic()) {
             args.addAll(List.of("-global", "apic-common.vapic=off"));
@@ -182,7 +182,7 @@ public final class QemuCommand {
         if (spec.hasScreen()) {
             addDisplay(files, args);
         }
-        addHardware(spec, files, args);
+        addOptionalHardware(spec, files, args);
         addSataDevices(spec, args);
         if (spec.cloudInit().isPresent()) {
             addCloudInitDisk(files, args);
@@ -191,7 +191,7 @@ public final class QemuCommand {
         return args;
     }
 
-    private static void addHardware(VmSpec spec, ReplicaFiles files, List<String> args) {
+    private static void addOptionalHardware(VmSpec spec, ReplicaFiles files, List<String> args) {
         var hardware = spec.hardware();
         // Also use the UUID as the serial number, which Windows and license managers read.
         hardware.uuid()
@@ -354,14 +354,14 @@ public final class QemuCommand {
     /**
      * Returns the value of the {@code -machine} option.
      *
-     * @param type a versioned machine type
+     * @param machineType a versioned machine type
      */
-    public static String machineOption(QemuSettings settings, String type, VmSpec spec) {
-        return type
+    public static String machineOption(QemuSettings settings, String machineType, VmSpec spec) {
+        return machineType
                 + ",accel="
                 + settings.accel()
                 + (spec.firmware() == Firmware.BIOS ? "" : ",pflash0=" + UEFI_NODE)
-                + spec.flashDiskIndex()
+                + spec.uefiVariablesDiskIndex()
                         .map(index -> ",smm=on,pflash1=" + topNodeName(index))
                         .orElse("");
     }
@@ -440,11 +440,11 @@ public final class QemuCommand {
 
     public static ObjectNode localCopyNode(
             QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
-        return localNode(localCopyName(index, epoch), settings, epoch, spec, index, port);
+        return namedLocalCopyNode(localCopyName(index, epoch), settings, epoch, spec, index, port);
     }
 
     /** Returns a block node that accesses this server's copy of a disk. */
-    public static ObjectNode localNode(
+    public static ObjectNode namedLocalCopyNode(
             String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
         var disk = spec.disks().get(index);
         if (disk.fastPath()) {
@@ -479,12 +479,12 @@ public final class QemuCommand {
      * the disk may still work on another server.
      */
     public static List<String> diskDeviceArgs(VmSpec spec, int index) {
-        if (spec.disks().get(index).isInternal()) {
+        if (spec.disks().get(index).isFirmwareStorage()) {
             // Internal disks hold UEFI variables or TPM state, and the guest does not see them as
             // disks.
             return List.of();
         }
-        var disk = Slots.disk(spec, index);
+        var device = Slots.disk(spec, index);
         boolean isSata = spec.disks().get(index).bus() == DiskBus.SATA;
         return List.of(
                 "-device",
@@ -495,11 +495,11 @@ public final class QemuCommand {
                         + ",drive="
                         + topNodeName(index)
                         + (isSata
-                                ? ",bus=ahci0." + disk.slotIn(spec)
-                                : ",addr=" + pciAddress(FIRST_DISK_SLOT + disk.slotIn(spec)))
+                                ? ",bus=ahci0." + device.slotIn(spec)
+                                : ",addr=" + pciAddress(FIRST_DISK_SLOT + device.slotIn(spec)))
                         + ",werror=stop,rerror="
-                        + (reportsReadErrors(spec, index) ? "report" : "stop")
-                        + BootIndexes.option(spec, disk));
+                        + (passesReadErrorsToGuest(spec, index) ? "report" : "stop")
+                        + BootIndexes.option(spec, device));
     }
 
     /**
@@ -508,7 +508,7 @@ public final class QemuCommand {
      * read has already failed on the mirror too. In lockstep (level SYSTEM) errors are never passed
      * on, because both instances must see the same results.
      */
-    private static boolean reportsReadErrors(VmSpec spec, int index) {
+    private static boolean passesReadErrorsToGuest(VmSpec spec, int index) {
         var kind = spec.disks().get(index).kind();
         return spec.level() != ProtectionLevel.SYSTEM
                 && (kind == DiskKind.MIRRORED || kind == DiskKind.LOCAL);

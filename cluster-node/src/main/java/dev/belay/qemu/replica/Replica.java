@@ -1,7 +1,7 @@
 package dev.belay.qemu.replica;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
 import dev.belay.qemu.guest.GuestCrashDetector;
@@ -60,10 +60,10 @@ public final class Replica {
     private final GuestStopMonitor stopMonitor;
     private final GuestSuspendHandler suspendHandler;
     private final PowerButton powerButton = new PowerButton(this);
-    private final GuestClock clock = new GuestClock(this);
-    private final GuestPauseTracker pauses = new GuestPauseTracker();
-    private final GuestChannelFactory channels = new GuestChannelFactory(this, pauses);
-    private final GuestMedia media = new GuestMedia(this);
+    private final GuestClock guestClock = new GuestClock(this);
+    private final GuestPauseTracker pauseTracker = new GuestPauseTracker();
+    private final GuestChannelFactory channels = new GuestChannelFactory(this, pauseTracker);
+    private final GuestMedia cdDrives = new GuestMedia(this);
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
@@ -87,7 +87,7 @@ public final class Replica {
                         new GuestCrashDetector(files.serialLog(), System::nanoTime),
                         () -> pairListener,
                         this::retryDiskIo,
-                        this::quit,
+                        this::quitQemu,
                         this::diskFile,
                         () -> isRunning() && !isDetached(),
                         this::mayBePausedOnDiskError,
@@ -97,12 +97,12 @@ public final class Replica {
                         this::qmp,
                         this::killAfterInternalError,
                         guestEvents::tryHandleIoErrorPause);
-        this.suspendHandler = new GuestSuspendHandler(manifest.runRight(), this::qmp);
+        this.suspendHandler = new GuestSuspendHandler(manifest.replicaId(), this::qmp);
         this.files = files;
         this.cleaner = cleaner;
         this.watchdogs = new ReplicaWatchdogs(this);
         this.exitMonitor = new ReplicaExitMonitor(this, cleaner, guestEvents, observer);
-        this.connections = new ReplicaQmp(this, exitMonitor, guestEvents, clock);
+        this.connections = new ReplicaQmp(this, exitMonitor, guestEvents, guestClock);
     }
 
     /** Returns true if the replica has terminated and only its taps and directory remain. */
@@ -114,8 +114,8 @@ public final class Replica {
         return watchdogs;
     }
 
-    public RunRight runRight() {
-        return manifest.runRight();
+    public ReplicaId replicaId() {
+        return manifest.replicaId();
     }
 
     public Manifest manifest() {
@@ -152,7 +152,7 @@ public final class Replica {
      * Belay restart, the role is unknown until it has been restored from disk.
      */
     boolean hasConfirmedActiveGuest() {
-        return (pairListener != null || Files.notExists(files.pairState())) && hasActiveGuest();
+        return (pairListener != null || Files.notExists(files.pairStateFile())) && hasActiveGuest();
     }
 
     public LibvirtGuest libvirt() {
@@ -165,7 +165,7 @@ public final class Replica {
 
     /** Returns how far the guest's clock is behind, if the guest agent could not correct it. */
     public Optional<Duration> clockLag() {
-        return clock.lag();
+        return guestClock.uncorrectedLag();
     }
 
     public boolean isRunning() {
@@ -175,7 +175,7 @@ public final class Replica {
     public ReplicaStatus status() {
         var pid = manifest.mainProcess().map(process -> process.program().pid()).orElse(0L);
         return new ReplicaStatus(
-                runRight(),
+                replicaId(),
                 isRunning(),
                 isRunning()
                         ? (manifest.spec().runsOnXen()
@@ -206,10 +206,10 @@ public final class Replica {
         var client = qmp();
         var listener = pairListener;
         if (client != null && (listener == null || listener.canResumeGuest())) {
-            log.warn("{} is retrying failed disk I/O", runRight());
+            log.warn("{} is retrying failed disk I/O", replicaId());
             client.execute("cont", COMMAND_TIMEOUT)
                     .exceptionally(e -> {
-                        log.warn("{} could not be resumed", runRight(), e);
+                        log.warn("{} could not be resumed", replicaId(), e);
                         return null;
                     });
         }
@@ -219,7 +219,7 @@ public final class Replica {
      * Pauses the guest after the loss of its disks, unless the replica is paired. Otherwise the
      * guest would keep running and see read errors.
      */
-    synchronized void pauseUnpairedGuest() {
+    synchronized void pauseGuestIfUnpaired() {
         var client = qmp();
         if (client != null && pairListener == null && !isDetached()) {
             client.execute("stop", COMMAND_TIMEOUT);
@@ -233,8 +233,8 @@ public final class Replica {
 
     public void attachTapsToBridges() {
         var nics = manifest.spec().nics();
-        for (var k = 0; k < nics.size(); k++) {
-            GuestNics.attach(manifest.taps().get(k), nics.get(k));
+        for (var i = 0; i < nics.size(); i++) {
+            GuestNics.attach(manifest.taps().get(i), nics.get(i));
         }
     }
 
@@ -336,10 +336,10 @@ public final class Replica {
             case "prelaunch" -> {
                 // Belay exited after launching this QEMU but before sending "cont", so the guest
                 // would never run.
-                log.warn("{} never finished starting; killing it", runRight());
+                log.warn("{} never finished starting; killing it", replicaId());
                 killMainProcess();
             }
-            default -> log.debug("{} is {}", runRight(), status);
+            default -> log.debug("{} is {}", replicaId(), status);
         }
     }
 
@@ -351,7 +351,7 @@ public final class Replica {
                         .or(libvirt::externalChangeWarning)
                         .or(suspendHandler::problem)
                         .or(this::repairNetwork)
-                        .or(media::problem)
+                        .or(cdDrives::lastChangeError)
                         .or(tpmSaver::problem)
                         .or(() -> resizeFailure)
                 : Optional.empty();
@@ -427,8 +427,8 @@ public final class Replica {
         resizeFailure = failure;
     }
 
-    public GuestMedia media() {
-        return media;
+    public GuestMedia cdDrives() {
+        return cdDrives;
     }
 
     void requestPowerOff() {
@@ -439,7 +439,7 @@ public final class Replica {
         if (client != null) {
             client.execute("system_powerdown", COMMAND_TIMEOUT)
                     .exceptionally(e -> {
-                        log.warn("{}: could not send the shutdown request", runRight(), e);
+                        log.warn("{}: could not send the shutdown request", replicaId(), e);
                         return null;
                     });
         }
@@ -449,7 +449,7 @@ public final class Replica {
      * Terminates QEMU after the guest has powered off, because QEMU is configured to pause rather
      * than exit.
      */
-    private void quit() {
+    private void quitQemu() {
         var client = qmp();
         // An adopted VM was launched by libvirt, so libvirt terminates or resets its QEMU. If
         // libvirt is down, the thread below kills QEMU.
@@ -457,7 +457,7 @@ public final class Replica {
             client.execute("quit", COMMAND_TIMEOUT);
         }
         Thread.ofVirtual()
-                .name("quit-" + runRight().vm())
+                .name("quit-" + replicaId().vm())
                 .start(() -> {
                     if (!awaitExit(COMMAND_TIMEOUT) && guestEvents.isPoweredOff()) {
                         killMainProcess();
@@ -469,7 +469,7 @@ public final class Replica {
     private void killAfterInternalError() {
         log.error(
                 "{} is being killed because QEMU can no longer run the guest: {}",
-                runRight(),
+                replicaId(),
                 files.logTail(Role.QEMU));
         killWithReason("could no longer run the guest (internal error)");
     }
@@ -486,7 +486,7 @@ public final class Replica {
      */
     public void abandonStuckQemu() throws IOException {
         var stuckProcess = manifest.qemu().orElseThrow().program();
-        StuckQemu.record(files, stuckProcess);
+        StuckQemu.markStuck(files, stuckProcess);
         exitMonitor.setKillReason("killed because its fast-path disk is not responding");
         stuckProcess.kill();
         abandonLocalDisks();
@@ -501,7 +501,7 @@ public final class Replica {
 
     /** Blocks until the replica has terminated. Returns false on timeout. */
     public boolean awaitExit(Duration timeout) {
-        return exitMonitor.await(timeout);
+        return exitMonitor.awaitExitHandled(timeout);
     }
 
     boolean isMainProcessAlive() {
@@ -527,8 +527,8 @@ public final class Replica {
         if (name.equals("SUSPEND")) {
             suspendHandler.wake();
         }
-        clock.onEvent(name, System.nanoTime());
-        pauses.onEvent(name);
+        guestClock.onQmpEvent(name, System.nanoTime());
+        pauseTracker.onQmpEvent(name);
     }
 
     /**
@@ -547,7 +547,7 @@ public final class Replica {
         try {
             tpmSaver.save();
         } catch (IOException e) {
-            log.warn("{}: could not save the TPM state at shutdown", runRight(), e);
+            log.warn("{}: could not save the TPM state at shutdown", replicaId(), e);
         } finally {
             next.run();
         }

@@ -24,12 +24,12 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     private static final String STARTUP_GROUP = "startup";
     private static final String PEER_GROUP = "peer";
 
-    public void beforeStorageStart(boolean confined) throws IOException {
-        var grants = replica.files().grants(Role.STORAGE);
+    public void initStorageGrants(boolean confined) throws IOException {
+        var grants = replica.files().accessGrants(Role.STORAGE);
         grants.reset(confined);
         var baseGrants = resyncGrants();
         baseGrants.add(AccessGrant.socket(replica.files().qmpSocket(Role.STORAGE)));
-        baseGrants.add(AccessGrant.read(settings.seekLibrary().toString()));
+        baseGrants.add(AccessGrant.read(settings.lseekPreloadLibrary().toString()));
         grants.set("own", baseGrants);
     }
 
@@ -38,7 +38,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
      * blocks.
      */
     public void allowDisks(List<Integer> diskIndexes) throws IOException {
-        var grants = replica.files().grants(Role.STORAGE);
+        var grants = replica.files().accessGrants(Role.STORAGE);
         if (grants.isConfined()) {
             for (var diskIndex : diskIndexes) {
                 grants.set("disk" + diskIndex, diskGrants(spec().disks().get(diskIndex)));
@@ -47,19 +47,19 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     private List<AccessGrant> diskGrants(DiskSpec disk) throws IOException {
-        var file = new DiskFiles(settings).file(spec().name(), disk, replica.runRight().epoch());
+        var file = new DiskFiles(settings).file(spec().name(), disk, replica.replicaId().epoch());
         var grants = new ArrayList<AccessGrant>();
         grants.add(disk.readOnly() ? AccessGrant.read(file.toString()) : AccessGrant.write(file));
         var dependencies = ImageDependencies.of(settings, disk);
         dependencies.readableFiles().forEach(path -> grants.add(AccessGrant.read(path)));
         dependencies.writableFiles().forEach(path -> grants.add(AccessGrant.write(path)));
         dependencies
-                .servers()
+                .nbdServers()
                 .forEach(nbd -> grants.add(AccessGrant.connect(nbd.getHost(), nbd.getPort())));
         return grants;
     }
 
-    public void beforeQemuStart(boolean confined) throws IOException {
+    public void initQemuGrants(boolean confined) throws IOException {
         qemuGrants().reset(confined);
         qemuGrants().set(STARTUP_GROUP, startupGrants());
         qemuGrants().set("own", qemuBaseGrants());
@@ -83,7 +83,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                 new ArrayList<>(
                         List.of(
                                 replica.files().cloudInitIso().toString(),
-                                settings.seekLibrary().toString()));
+                                settings.lseekPreloadLibrary().toString()));
         spec().boot()
                 .ifPresent(boot -> readablePaths.addAll(List.of(boot.kernel(), boot.initrd())));
         spec().cdroms().forEach(drive -> drive.image().ifPresent(readablePaths::add));
@@ -121,7 +121,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                 .ifPresent(_ -> baseGrants.add(AccessGrant.socket(files.tpmExportSocket())));
         baseGrants.add(AccessGrant.connect(settings.nbdAddress(), replica.manifest().nbdPort()));
         var copyPaths = new DiskCopyPaths(settings);
-        var epoch = replica.runRight().epoch();
+        var epoch = replica.replicaId().epoch();
         for (var diskIndex : spec().mirroredDiskIndexes()) {
             baseGrants.add(
                     AccessGrant.write(
@@ -139,7 +139,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         var grants = new ArrayList<AccessGrant>();
         spec().mirroredDiskIndexes()
                 .forEach(diskIndex ->
-                        grants.add(AccessGrant.write(replica.files().checksums(diskIndex))));
+                        grants.add(AccessGrant.write(replica.files().checksumFile(diskIndex))));
         if (spec().isMirrored()) {
             grants.add(AccessGrant.write(new DiskCopyPaths(settings).flushCounter(spec().name())));
         }
@@ -152,7 +152,7 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                 Stream.concat(
                         Stream.of(peer.migrationPort(), peer.nbdPort()),
                         peer.nics().stream()
-                                .flatMap(nic -> Stream.of(nic.mirror(), nic.compare())));
+                                .flatMap(nicPorts -> Stream.of(nicPorts.mirror(), nicPorts.compare())));
         if (qemuGrants().isConfined()) {
             qemuGrants()
                     .set(
@@ -162,12 +162,12 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     /** Revokes access to the peer's ports, which may be assigned to another VM next. */
-    public void revokePeer() {
+    public void revokePeerAccess() {
         qemuGrants().revoke(PEER_GROUP);
     }
 
     private AccessGrants qemuGrants() {
-        return replica.files().grants(Role.QEMU);
+        return replica.files().accessGrants(Role.QEMU);
     }
 
     private VmSpec spec() {

@@ -31,7 +31,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ReplicaCleaner {
     private static final Logger log = LoggerFactory.getLogger(ReplicaCleaner.class);
-    private static final Duration KILL_LIMIT = Duration.ofSeconds(10);
+    private static final Duration KILL_TIMEOUT = Duration.ofSeconds(10);
     private static final long POLL_MILLIS = 2;
 
     private final PacketFilter packetFilter;
@@ -57,9 +57,9 @@ public final class ReplicaCleaner {
                 .ifPresent(spec -> LibvirtGuest.cleanUp(files, spec));
         var processes = findProcessesUsing(files.dir());
         manifest.ifPresent(contents -> {
-            contents.qemu().ifPresent(process -> addTo(processes, process));
-            contents.tpm().ifPresent(process -> addTo(processes, process));
-            contents.storage().ifPresent(process -> addTo(processes, process));
+            contents.qemu().ifPresent(process -> addWithWatchdog(processes, process));
+            contents.tpm().ifPresent(process -> addWithWatchdog(processes, process));
+            contents.storage().ifPresent(process -> addWithWatchdog(processes, process));
         });
         killAll(processes);
     }
@@ -67,20 +67,20 @@ public final class ReplicaCleaner {
     /** Kills only the processes in the manifest, which avoids a scan of /proc. */
     static void killListedProcesses(Manifest manifest) {
         var processes = new HashSet<ProcessId>();
-        manifest.qemu().ifPresent(process -> addTo(processes, process));
-        manifest.tpm().ifPresent(process -> addTo(processes, process));
-        manifest.storage().ifPresent(process -> addTo(processes, process));
+        manifest.qemu().ifPresent(process -> addWithWatchdog(processes, process));
+        manifest.tpm().ifPresent(process -> addWithWatchdog(processes, process));
+        manifest.storage().ifPresent(process -> addWithWatchdog(processes, process));
         killAll(processes);
     }
 
-    private static void addTo(Set<ProcessId> processes, WatchedProcess process) {
+    private static void addWithWatchdog(Set<ProcessId> processes, WatchedProcess process) {
         processes.add(process.program());
         processes.add(process.watchdog());
     }
 
     public static void killAll(Set<ProcessId> processes) {
         processes.forEach(ProcessId::kill);
-        var deadline = TimeMark.after(KILL_LIMIT);
+        var deadline = TimeMark.after(KILL_TIMEOUT);
         var survivors = List.copyOf(processes);
         while (!(survivors = survivors.stream().filter(ProcessId::isAlive).toList()).isEmpty()) {
             if (deadline.hasPassed() || !Await.sleepMillis(POLL_MILLIS)) {
@@ -96,20 +96,20 @@ public final class ReplicaCleaner {
     /** Removes the guest's processes and taps, but leaves the storage daemon running. */
     void removeGuest(Manifest manifest) {
         var processes = new HashSet<ProcessId>();
-        manifest.qemu().ifPresent(process -> addTo(processes, process));
-        manifest.tpm().ifPresent(process -> addTo(processes, process));
+        manifest.qemu().ifPresent(process -> addWithWatchdog(processes, process));
+        manifest.tpm().ifPresent(process -> addWithWatchdog(processes, process));
         cleanUpLibvirtStart(manifest);
         killAll(processes);
         removeTaps(manifest.taps());
     }
 
     private void cleanUpLibvirtStart(Manifest manifest) {
-        var runRight = manifest.runRight();
-        var files = ReplicaFiles.of(runDir, runRight.vm(), runRight.epoch());
-        boolean hasXenNics = manifest.spec().runsOnXen() && files.startDirectory().isPresent();
+        var replicaId = manifest.replicaId();
+        var files = ReplicaFiles.of(runDir, replicaId.vm(), replicaId.epoch());
+        boolean hasXenNics = manifest.spec().runsOnXen() && files.libvirtStartDirectory().isPresent();
         LibvirtGuest.cleanUp(files, manifest.spec());
         if (hasXenNics) {
-            packetFilter.release(manifest.taps());
+            packetFilter.uninstall(manifest.taps());
         }
     }
 
@@ -120,7 +120,7 @@ public final class ReplicaCleaner {
     void blockXenOutput(Manifest manifest) {
         if (manifest.spec().runsOnXen()) {
             packetFilter.mute(manifest.taps());
-            packetFilter.closeUntilGrant(manifest.taps());
+            packetFilter.closeUntilLeaseGranted(manifest.taps());
         }
     }
 
@@ -138,7 +138,7 @@ public final class ReplicaCleaner {
 
     private void removeTaps(List<String> taps) {
         Taps.delete(taps);
-        packetFilter.release(taps);
+        packetFilter.uninstall(taps);
     }
 
     /**
@@ -146,7 +146,7 @@ public final class ReplicaCleaner {
      * the VM's next start can reuse them.
      */
     void removeResourcesExceptTaps(Manifest manifest) {
-        packetFilter.close(manifest.taps());
+        packetFilter.closeTaps(manifest.taps());
         cleanUpLibvirtStart(manifest);
         removeOverlays(manifest);
     }
@@ -163,9 +163,9 @@ public final class ReplicaCleaner {
             for (var overlay : manifest.overlays()) {
                 Files.deleteIfExists(overlay);
             }
-            diskCopies.discardOverlays(manifest.spec(), manifest.runRight().epoch());
+            diskCopies.discardOverlays(manifest.spec(), manifest.replicaId().epoch());
         } catch (IOException e) {
-            log.warn("Could not delete the overlays of {}: {}", manifest.runRight(), e.toString());
+            log.warn("Could not delete the overlays of {}: {}", manifest.replicaId(), e.toString());
         }
     }
 

@@ -31,7 +31,7 @@ final class ReplicaExitMonitor {
     private final Replica replica;
     private final ReplicaCleaner cleaner;
     private final GuestEventHandler guestEvents;
-    private final Consumer<ReplicaEvent> observer;
+    private final Consumer<ReplicaEvent> listener;
     private final AtomicBoolean watching = new AtomicBoolean();
     private final AtomicBoolean exitDetected = new AtomicBoolean();
     private final CompletableFuture<Void> exitHandled = new CompletableFuture<>();
@@ -45,11 +45,11 @@ final class ReplicaExitMonitor {
             Replica replica,
             ReplicaCleaner cleaner,
             GuestEventHandler guestEvents,
-            Consumer<ReplicaEvent> observer) {
+            Consumer<ReplicaEvent> listener) {
         this.replica = replica;
         this.cleaner = cleaner;
         this.guestEvents = guestEvents;
-        this.observer = observer;
+        this.listener = listener;
     }
 
     boolean isExitUnreported() {
@@ -73,7 +73,7 @@ final class ReplicaExitMonitor {
     }
 
     /** Waits until the exit has been handled. Returns false on timeout. */
-    boolean await(Duration timeout) {
+    boolean awaitExitHandled(Duration timeout) {
         try {
             exitHandled.copy().orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).join();
             return true;
@@ -91,10 +91,10 @@ final class ReplicaExitMonitor {
                 .ifPresentOrElse(
                         handle -> handle.onExit().thenRun(this::checkExitAsync),
                         this::checkExitAsync);
-        Thread.ofVirtual().name("watch-" + replica.runRight().vm()).start(this::awaitWatchdogExit);
+        Thread.ofVirtual().name("watch-" + replica.replicaId().vm()).start(this::awaitWatchdogExit);
         if (replica.spec().runsOnXen()) {
             Thread.ofVirtual()
-                    .name("xen-" + replica.runRight().vm())
+                    .name("xen-" + replica.replicaId().vm())
                     .start(() -> new XenGuest(replica).watch(guestEvents::markPoweredOff));
         }
     }
@@ -104,7 +104,7 @@ final class ReplicaExitMonitor {
      * than {@code ProcessHandle.onExit}, which polls non-child processes only every few seconds.
      */
     private void awaitWatchdogExit() {
-        replica.watchdogs().awaitMainExit();
+        replica.watchdogs().awaitMainWatchdogExit();
         if (!Await.until(EXIT_TIMEOUT, 1, () -> !replica.isMainProcessAlive())) {
             return;
         }
@@ -112,7 +112,7 @@ final class ReplicaExitMonitor {
     }
 
     void checkExitAsync() {
-        Thread.ofVirtual().name("end-" + replica.runRight().vm()).start(this::awaitExitOrReconnect);
+        Thread.ofVirtual().name("end-" + replica.replicaId().vm()).start(this::awaitExitOrReconnect);
     }
 
     /**
@@ -153,13 +153,13 @@ final class ReplicaExitMonitor {
         cleaner.blockXenOutput(replica.manifest());
         killRemainingProcesses();
         exitUnreported = false;
-        boolean leaseExpired = exitStatus.map(WatchdogStatus::isLeaseExpired).orElse(false);
-        observer.accept(
+        boolean leaseExpired = exitStatus.map(WatchdogStatus::wasKilledAtLeaseExpiry).orElse(false);
+        listener.accept(
                 guestEvents.isPoweredOff() && !leaseExpired
                         ? new ReplicaEvent.Exited(
-                                replica.runRight(), Cause.POWERED_OFF, "the guest powered off")
+                                replica.replicaId(), Cause.POWERED_OFF, "the guest powered off")
                         : new ReplicaEvent.Exited(
-                                replica.runRight(),
+                                replica.replicaId(),
                                 leaseExpired ? Cause.LEASE : Cause.DIED,
                                 replica.manifest().mainProcessName() + ": " + reason));
         try {
@@ -170,7 +170,7 @@ final class ReplicaExitMonitor {
                             .toEnded(replica.manifest().mainProcessName() + ": " + reason));
             cleanedUp = true;
         } catch (IOException | RuntimeException e) {
-            log.error("{}: cleanup failed", replica.runRight(), e);
+            log.error("{}: cleanup failed", replica.replicaId(), e);
         }
         exitHandled.complete(null);
     }
@@ -187,7 +187,7 @@ final class ReplicaExitMonitor {
             } catch (HypervisorException e) {
                 log.error(
                         "{} has exited, but counts as running until all of its processes are gone",
-                        replica.runRight(),
+                        replica.replicaId(),
                         e);
                 if (!Await.sleepMillis(1000)) {
                     return;

@@ -28,26 +28,26 @@ public final class ReplicaQmp {
     private final Replica replica;
     private final ReplicaExitMonitor exitMonitor;
     private final GuestEventHandler guestEvents;
-    private final GuestClock clock;
+    private final GuestClock guestClock;
 
     private volatile boolean detached;
 
-    private volatile @Nullable QmpClient qmp;
+    private volatile @Nullable QmpClient qemuQmp;
     private volatile @Nullable QmpClient storageQmp;
 
     ReplicaQmp(
             Replica replica,
             ReplicaExitMonitor exitMonitor,
             GuestEventHandler guestEvents,
-            GuestClock clock) {
+            GuestClock guestClock) {
         this.replica = replica;
         this.exitMonitor = exitMonitor;
         this.guestEvents = guestEvents;
-        this.clock = clock;
+        this.guestClock = guestClock;
     }
 
     @Nullable QmpClient qmp() {
-        return qmp;
+        return qemuQmp;
     }
 
     /** Returns the connection to the storage daemon, or throws if it is not open. */
@@ -55,7 +55,7 @@ public final class ReplicaQmp {
         var client = storageQmp;
         if (client == null || !client.isOpen()) {
             throw new HypervisorException(
-                    "The storage daemon for " + replica.runRight() + " is not responding.", true);
+                    "The storage daemon for " + replica.replicaId() + " is not responding.", true);
         }
         return client;
     }
@@ -70,8 +70,8 @@ public final class ReplicaQmp {
                                 timeout,
                                 new QemuListener(),
                                 QmpRecorder.fromEnvironment(recordingName())));
-        qmp = client;
-        clock.start();
+        qemuQmp = client;
+        guestClock.start();
         replica.tpmSaver().start();
         return client;
     }
@@ -90,7 +90,7 @@ public final class ReplicaQmp {
     }
 
     private String recordingName() {
-        return replica.runRight().vm() + "-" + replica.runRight().epoch();
+        return replica.replicaId().vm() + "-" + replica.replicaId().epoch();
     }
 
     void closeStorage() {
@@ -108,7 +108,7 @@ public final class ReplicaQmp {
     Optional<Path> diskFile(int diskIndex) {
         var client =
                 DiskNodes.isHandedOverToQemu(replica.spec().disks().get(diskIndex))
-                        ? qmp
+                        ? qemuQmp
                         : storageQmp;
         if (client == null || !client.isOpen()) {
             return Optional.empty();
@@ -120,7 +120,7 @@ public final class ReplicaQmp {
                     .map(node -> Path.of(node.path("file").asText()))
                     .findFirst();
         } catch (QmpException e) {
-            log.debug("{} did not report the path of disk {}", replica.runRight(), diskIndex, e);
+            log.debug("{} did not report the path of disk {}", replica.replicaId(), diskIndex, e);
             return Optional.empty();
         }
     }
@@ -138,11 +138,11 @@ public final class ReplicaQmp {
      */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {
-            var client = replica.isMirror() ? storageQmp : qmp;
+            var client = replica.isMirror() ? storageQmp : qemuQmp;
             if (client != null && client.isOpen()) {
                 return;
             }
-            log.warn("{} is running but not responding on QMP; reconnecting", replica.runRight());
+            log.warn("{} is running but not responding on QMP; reconnecting", replica.replicaId());
             try {
                 // There is no connection yet if the storage daemon was paused when Belay restarted.
                 if (storageQmp == null) {
@@ -152,7 +152,7 @@ public final class ReplicaQmp {
                     replica.reconcileGuestState(connectQemu(RECONNECT_TIMEOUT));
                 }
             } catch (QmpException e) {
-                log.error("{} is not responding on QMP: {}", replica.runRight(), e.getMessage());
+                log.error("{} is not responding on QMP: {}", replica.replicaId(), e.getMessage());
             }
             if (!Await.sleepMillis(RECONNECT_DELAY_MILLIS)) {
                 return;
@@ -175,10 +175,10 @@ public final class ReplicaQmp {
         } catch (QmpException e) {
             log.error(
                     "{} is still running but not responding: {}",
-                    replica.runRight(),
+                    replica.replicaId(),
                     e.getMessage());
             replica.watchMainProcess();
-            Thread.ofVirtual().name("reconnect-" + replica.runRight().vm()).start(this::reconnect);
+            Thread.ofVirtual().name("reconnect-" + replica.replicaId().vm()).start(this::reconnect);
         }
     }
 
@@ -196,7 +196,7 @@ public final class ReplicaQmp {
      */
     public void detach() {
         detached = true;
-        for (var client : new QmpClient[] {qmp, storageQmp}) {
+        for (var client : new QmpClient[] {qemuQmp, storageQmp}) {
             if (client != null) {
                 client.close();
             }
@@ -225,7 +225,7 @@ public final class ReplicaQmp {
     private final class StorageListener implements QmpListener {
         @Override
         public void onEvent(String name, JsonNode data) {
-            log.debug("{} disks: {} {}", replica.runRight(), name, data);
+            log.debug("{} disks: {} {}", replica.replicaId(), name, data);
         }
 
         @Override
@@ -236,7 +236,7 @@ public final class ReplicaQmp {
         }
 
         private void onStorageLost(String reason) {
-            replica.pauseUnpairedGuest();
+            replica.pauseGuestIfUnpaired();
             // If all processes exit together, only QEMU's exit is reported.
             if (!Await.sleepMillis(QEMU_EXIT_GRACE_MILLIS)
                     || detached

@@ -25,11 +25,11 @@ public final class ReplicaWatchdogs {
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
     private final Replica replica;
-    private final Watchdog qemu;
-    private final Watchdog storage;
-    private final Watchdog tpm;
+    private final Watchdog qemuWatchdog;
+    private final Watchdog storageWatchdog;
+    private final Watchdog tpmWatchdog;
 
-    private volatile Optional<Role> startingRole = Optional.empty();
+    private volatile Optional<Role> startingProcess = Optional.empty();
 
     /**
      * The System.nanoTime of the first attempt to resume the paused replica, or 0 if no attempt is
@@ -42,24 +42,24 @@ public final class ReplicaWatchdogs {
 
     ReplicaWatchdogs(Replica replica) {
         this.replica = replica;
-        this.qemu = new Watchdog(replica.files().watchdogSocket(Role.QEMU));
-        this.storage = new Watchdog(replica.files().watchdogSocket(Role.STORAGE));
-        this.tpm = new Watchdog(replica.files().watchdogSocket(Role.TPM));
+        this.qemuWatchdog = new Watchdog(replica.files().watchdogSocket(Role.QEMU));
+        this.storageWatchdog = new Watchdog(replica.files().watchdogSocket(Role.STORAGE));
+        this.tpmWatchdog = new Watchdog(replica.files().watchdogSocket(Role.TPM));
     }
 
     private List<Watchdog> activeWatchdogs() {
-        var role = startingRole;
+        var starting = startingProcess;
         var manifest = replica.manifest();
         return Stream.of(
                         manifest.storage()
-                                .map(_ -> storage)
-                                .or(() -> role.filter(Role.STORAGE::equals).map(_ -> storage)),
+                                .map(_ -> storageWatchdog)
+                                .or(() -> starting.filter(Role.STORAGE::equals).map(_ -> storageWatchdog)),
                         manifest.tpm()
-                                .map(_ -> tpm)
-                                .or(() -> role.filter(Role.TPM::equals).map(_ -> tpm)),
+                                .map(_ -> tpmWatchdog)
+                                .or(() -> starting.filter(Role.TPM::equals).map(_ -> tpmWatchdog)),
                         manifest.qemu()
-                                .map(_ -> qemu)
-                                .or(() -> role.filter(Role.QEMU::equals).map(_ -> qemu)))
+                                .map(_ -> qemuWatchdog)
+                                .or(() -> starting.filter(Role.QEMU::equals).map(_ -> qemuWatchdog)))
                 .flatMap(Optional::stream)
                 .toList();
     }
@@ -68,22 +68,22 @@ public final class ReplicaWatchdogs {
      * Sets the process that is being started, so that its watchdog receives lease grants before it
      * appears in the manifest.
      */
-    public void setStartingRole(Optional<Role> role) {
-        startingRole = role;
+    public void setStartingProcess(Optional<Role> role) {
+        startingProcess = role;
     }
 
     /** Extends the deadline of all watchdogs without blocking. */
-    public void extend(long deadline) {
-        activeWatchdogs().forEach(watchdog -> watchdog.extend(deadline));
+    public void extendDeadline(long deadline) {
+        activeWatchdogs().forEach(watchdog -> watchdog.extendDeadline(deadline));
     }
 
     /**
      * Extends the deadline and blocks until all watchdogs reply. Returns true if all of them
      * accepted it.
      */
-    public boolean extendAndWait(long deadline) {
+    public boolean extendDeadlineAndWait(long deadline) {
         return activeWatchdogs().stream()
-                .map(watchdog -> watchdog.extendAndWait(deadline))
+                .map(watchdog -> watchdog.extendDeadlineAndWait(deadline))
                 .reduce(true, Boolean::logicalAnd);
     }
 
@@ -106,7 +106,7 @@ public final class ReplicaWatchdogs {
         if (!holdsDiskLock && !activeWatchdogs().stream().allMatch(Watchdog::enablePausing)) {
             log.warn(
                     "{} will be killed if its lease expires, because its watchdog cannot pause it",
-                    replica.runRight());
+                    replica.replicaId());
         }
     }
 
@@ -120,7 +120,7 @@ public final class ReplicaWatchdogs {
      * established.
      */
     public void enableTcpNoDelay() {
-        qemu.enableTcpNoDelay();
+        qemuWatchdog.enableTcpNoDelay();
     }
 
     /**
@@ -139,10 +139,10 @@ public final class ReplicaWatchdogs {
         lastGrantAt = now;
         if (isPaused()) {
             beforeResume.run();
-            wake(deadline);
+            resume(deadline);
         } else {
-            onRunning();
-            extend(deadline);
+            completePendingResume();
+            extendDeadline(deadline);
         }
     }
 
@@ -160,28 +160,28 @@ public final class ReplicaWatchdogs {
      * Resumes the replica. If it stays paused for too long, it is killed so that the VM is
      * restarted.
      */
-    private void wake(long deadline) {
+    private void resume(long deadline) {
         long requestedAt = resumeRequestedAt;
         if (requestedAt == 0) {
             resumeRequestedAt = System.nanoTime();
         } else if (System.nanoTime() - requestedAt > RESUME_TIMEOUT_NANOS) {
-            log.error("{} did not resume after being paused; killing it", replica.runRight());
+            log.error("{} did not resume after being paused; killing it", replica.replicaId());
             replica.killMainProcess();
         }
         activeWatchdogs().forEach(watchdog -> watchdog.wake(deadline));
     }
 
-    private void onRunning() {
+    private void completePendingResume() {
         if (resumeRequestedAt != 0) {
             log.info(
                     "{} resumed after being paused while its server had no lease",
-                    replica.runRight());
+                    replica.replicaId());
             resumeRequestedAt = 0;
         }
     }
 
     /** Blocks until the watchdog of the replica's main process has exited. */
-    void awaitMainExit() {
-        (replica.isMirror() ? storage : qemu).awaitExit();
+    void awaitMainWatchdogExit() {
+        (replica.isMirror() ? storageWatchdog : qemuWatchdog).awaitExit();
     }
 }

@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.toSet;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.os.Await;
@@ -45,24 +45,24 @@ public final class StorageDaemon {
     }
 
     /** Opens the disks, exports them over NBD, and returns the port. */
-    public int serve(RunRight runRight, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
+    public int listenAndExport(ReplicaId replicaId, VmSpec spec, DiskFiles files, List<Integer> diskIndexes) {
         // Send all commands before waiting for the first reply. The daemon executes them in order.
         var pendingOpens = new ArrayList<Runnable>();
         for (var diskIndex : diskIndexes) {
-            pendingOpens.addAll(open(runRight, spec, diskIndex, files));
+            pendingOpens.addAll(startOpening(replicaId, spec, diskIndex, files));
         }
         var port = findFreePort();
-        var listenReply = send("nbd-server-start", serverArguments(port));
+        var listenReply = send("nbd-server-start", nbdServerArguments(port));
         pendingOpens.forEach(Runnable::run);
         port = awaitListening(port, listenReply);
         var pendingExports = new ArrayList<Runnable>();
         for (var diskIndex : diskIndexes) {
             var disk = spec.disks().get(diskIndex);
-            var path = files.file(spec.name(), disk, runRight.epoch());
+            var path = files.file(spec.name(), disk, replicaId.epoch());
             var reply =
                     send(
                             "block-export-add",
-                            exportArguments(runRight, spec, diskIndex).put("iothread", IOTHREAD));
+                            exportArguments(replicaId, spec, diskIndex).put("iothread", IOTHREAD));
             // The export can also fail with a lock conflict: if another process is reading the
             // file, opening it succeeds but write access is denied.
             pendingExports.add(() -> awaitAdded(disk, path, reply));
@@ -72,18 +72,18 @@ public final class StorageDaemon {
     }
 
     /**
-     * Works like {@link #serve}, but waits for other processes to release their locks on the disks.
+     * Works like {@link #listenAndExport}, but waits for other processes to release their locks on the disks.
      */
-    public int listenAndServeWhenUnlocked(
-            RunRight runRight,
+    public int listenAndExportWhenUnlocked(
+            ReplicaId replicaId,
             VmSpec spec,
             DiskFiles files,
             List<Integer> diskIndexes,
             Duration timeout,
             Runnable abortCheck) {
         var firstPort = findFreePort();
-        var port = awaitListening(firstPort, send("nbd-server-start", serverArguments(firstPort)));
-        serveWhenUnlocked(runRight, spec, files, diskIndexes, timeout, abortCheck);
+        var port = awaitListening(firstPort, send("nbd-server-start", nbdServerArguments(firstPort)));
+        exportWhenUnlocked(replicaId, spec, files, diskIndexes, timeout, abortCheck);
         return port;
     }
 
@@ -93,38 +93,38 @@ public final class StorageDaemon {
      *
      * @param abortCheck runs before each retry, and throws to abort the wait
      */
-    public void serveWhenUnlocked(
-            RunRight runRight,
+    public void exportWhenUnlocked(
+            ReplicaId replicaId,
             VmSpec spec,
             DiskFiles files,
             List<Integer> diskIndexes,
             Duration timeout,
             Runnable abortCheck) {
-        var startNanos = TimeMark.now();
-        var existingNodes = queryNames("query-named-block-nodes", "node-name");
+        var startedAt = TimeMark.now();
+        var existingBlockNodes = queryNames("query-named-block-nodes", "node-name");
         var existingExports = queryNames("query-block-exports", "id");
         for (var diskIndex : diskIndexes) {
             var disk = spec.disks().get(diskIndex);
-            var path = files.file(spec.name(), disk, runRight.epoch());
+            var path = files.file(spec.name(), disk, replicaId.epoch());
             BiConsumer<String, ObjectNode> executeWhenUnlocked =
                     (command, arguments) -> {
                         while (!tryAwaitAdded(
                                 send(command, arguments),
                                 disk,
                                 path,
-                                startNanos.isOlderThan(timeout))) {
-                            backOff(startNanos.elapsed());
+                                startedAt.isOlderThan(timeout))) {
+                            backOff(startedAt.elapsed());
                             abortCheck.run();
                         }
                     };
-            for (var node : DiskNodes.forStorageDaemon(disk, diskIndex, path)) {
-                if (!existingNodes.contains(node.path("node-name").asText())) {
-                    executeWhenUnlocked.accept("blockdev-add", node);
+            for (var blockNode : DiskNodes.forStorageDaemon(disk, diskIndex, path)) {
+                if (!existingBlockNodes.contains(blockNode.path("node-name").asText())) {
+                    executeWhenUnlocked.accept("blockdev-add", blockNode);
                 }
             }
-            var export = QemuCommand.exportName(spec, diskIndex, runRight.epoch());
+            var export = QemuCommand.exportName(spec, diskIndex, replicaId.epoch());
             if (!existingExports.contains(export)) {
-                var arguments = exportArguments(runRight, spec, diskIndex);
+                var arguments = exportArguments(replicaId, spec, diskIndex);
                 // A daemon started by version 0.2.0 has no I/O thread.
                 if (Await.result(send("qom-list", QmpClient.arguments().put("path", "/objects")))
                         .findValuesAsText("name")
@@ -169,8 +169,8 @@ public final class StorageDaemon {
         }
     }
 
-    private static ObjectNode exportArguments(RunRight runRight, VmSpec spec, int diskIndex) {
-        var name = QemuCommand.exportName(spec, diskIndex, runRight.epoch());
+    private static ObjectNode exportArguments(ReplicaId replicaId, VmSpec spec, int diskIndex) {
+        var name = QemuCommand.exportName(spec, diskIndex, replicaId.epoch());
         return QmpClient.arguments()
                 .put("type", "nbd")
                 .put("id", name)
@@ -182,11 +182,11 @@ public final class StorageDaemon {
     /**
      * Sends the commands that open a disk. Each returned task waits for the reply to one command.
      */
-    private List<Runnable> open(RunRight runRight, VmSpec spec, int diskIndex, DiskFiles files) {
+    private List<Runnable> startOpening(ReplicaId replicaId, VmSpec spec, int diskIndex, DiskFiles files) {
         var disk = spec.disks().get(diskIndex);
-        var path = files.file(spec.name(), disk, runRight.epoch());
+        var path = files.file(spec.name(), disk, replicaId.epoch());
         return DiskNodes.forStorageDaemon(disk, diskIndex, path).stream()
-                .map(node -> send("blockdev-add", node))
+                .map(blockNode -> send("blockdev-add", blockNode))
                 .<Runnable>map(reply -> () -> awaitAdded(disk, path, reply))
                 .toList();
     }
@@ -213,10 +213,10 @@ public final class StorageDaemon {
     }
 
     /** Replaces a disk's NBD export with a FUSE export that is mounted at {@code file}. */
-    void exportAsFile(RunRight runRight, VmSpec spec, int diskIndex, Path file) {
-        removeExport(QemuCommand.exportName(spec, diskIndex, runRight.epoch()), List.of());
+    void exportAsFile(ReplicaId replicaId, VmSpec spec, int diskIndex, Path file) {
+        removeExport(QemuCommand.exportName(spec, diskIndex, replicaId.epoch()), List.of());
         var export =
-                exportArguments(runRight, spec, diskIndex)
+                exportArguments(replicaId, spec, diskIndex)
                         .put("type", "fuse")
                         .put("mountpoint", file.toString());
         export.remove("name");
@@ -227,18 +227,18 @@ public final class StorageDaemon {
      * Closes each given disk that QEMU will open directly, which releases its lock. This method is
      * idempotent.
      */
-    public void handOverToQemu(RunRight runRight, VmSpec spec, List<Integer> diskIndexes) {
+    public void handOverToQemu(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {
         for (var diskIndex : diskIndexes) {
             if (DiskNodes.isHandedOverToQemu(spec.disks().get(diskIndex))) {
                 removeExport(
-                        QemuCommand.exportName(spec, diskIndex, runRight.epoch()),
+                        QemuCommand.exportName(spec, diskIndex, replicaId.epoch()),
                         List.of("leg" + diskIndex, "lock" + diskIndex, "file" + diskIndex));
             }
         }
     }
 
     /** Removes an export and then the given block nodes, skipping any that do not exist. */
-    public void removeExport(String export, List<String> nodes) {
+    public void removeExport(String export, List<String> blockNodes) {
         if (queryNames("query-block-exports", "id").contains(export)) {
             Await.result(
                     send(
@@ -250,13 +250,13 @@ public final class StorageDaemon {
                 throw new HypervisorException("The NBD export " + export + " is still busy.", true);
             }
         }
-        nodes.stream()
+        blockNodes.stream()
                 .filter(queryNames("query-named-block-nodes", "node-name")::contains)
-                .forEach(node ->
+                .forEach(blockNode ->
                         Await.result(
                                 send(
                                         "blockdev-del",
-                                        QmpClient.arguments().put("node-name", node))));
+                                        QmpClient.arguments().put("node-name", blockNode))));
     }
 
     private static void awaitAdded(DiskSpec disk, Path path, CompletionStage<JsonNode> reply) {
@@ -310,19 +310,19 @@ public final class StorageDaemon {
                             true);
                 }
                 port = findFreePort();
-                reply = send("nbd-server-start", serverArguments(port));
+                reply = send("nbd-server-start", nbdServerArguments(port));
             }
         }
     }
 
-    private ObjectNode serverArguments(int port) {
+    private ObjectNode nbdServerArguments(int port) {
         var address =
                 QmpClient.arguments()
                         .put("host", settings.nbdAddress())
                         .put("port", Integer.toString(port));
-        var server = QmpClient.arguments();
-        server.putObject("addr").put("type", "inet").set("data", address);
-        return server;
+        var arguments = QmpClient.arguments();
+        arguments.putObject("addr").put("type", "inet").set("data", address);
+        return arguments;
     }
 
     private int findFreePort() {

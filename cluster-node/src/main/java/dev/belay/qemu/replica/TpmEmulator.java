@@ -55,7 +55,7 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
         setMode(parentDir, "rwx------");
         Files.createDirectory(files.tpmDirectory());
         setMode(files.tpmDirectory(), "rwxrwxrwx");
-        var grants = files.grants(Role.TPM);
+        var grants = files.accessGrants(Role.TPM);
         grants.reset(confined);
         grants.set("own", List.of(AccessGrant.socket(files.tpmSocket())));
     }
@@ -67,15 +67,15 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
     public void restore() throws IOException {
         var savedState = readSavedState();
         if (savedState.isPresent()) {
-            Files.write(replica.files().tpmState(), savedState.get());
-            setMode(replica.files().tpmState(), "rw-r--r--");
+            Files.write(replica.files().tpmStateFile(), savedState.get());
+            setMode(replica.files().tpmStateFile(), "rw-r--r--");
         }
     }
 
     private Optional<byte[]> readSavedState() {
         var spec = replica.spec();
         var disk = spec.disks().get(spec.tpmDiskIndex().orElseThrow());
-        var file = new DiskFiles(settings).file(spec.name(), disk, replica.runRight().epoch());
+        var file = new DiskFiles(settings).file(spec.name(), disk, replica.replicaId().epoch());
         try (var in = Files.newInputStream(file)) {
             return TpmSlots.load(in.readNBytes(2 * TpmSlots.SLOT_BYTES));
         } catch (IOException e) {

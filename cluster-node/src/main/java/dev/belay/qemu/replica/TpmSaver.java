@@ -40,8 +40,8 @@ public final class TpmSaver {
     /** The state on the disk, or empty if that is unknown. Guarded by this. */
     private byte[] savedState = new byte[0];
 
-    private String seenVersion = "";
-    private int failures;
+    private String savedFileVersion = "";
+    private int consecutiveFailures;
     private volatile boolean hasTakenOver;
     private boolean emulatorWasDead;
     private volatile Optional<String> problem = Optional.empty();
@@ -57,7 +57,7 @@ public final class TpmSaver {
     /** Watches the state file in the background until the replica terminates. */
     void start() {
         if (hasTpm() && started.compareAndSet(false, true)) {
-            Thread.ofVirtual().name("tpm-" + replica.runRight().vm()).start(this::watch);
+            Thread.ofVirtual().name("tpm-" + replica.replicaId().vm()).start(this::watch);
         }
     }
 
@@ -94,7 +94,7 @@ public final class TpmSaver {
             if (isSavingAllowed()) {
                 saveIfChanged();
             }
-            if (!Await.sleepMillis(failures == 0 ? POLL_MILLIS : RETRY_MILLIS)) {
+            if (!Await.sleepMillis(consecutiveFailures == 0 ? POLL_MILLIS : RETRY_MILLIS)) {
                 return;
             }
         }
@@ -121,19 +121,19 @@ public final class TpmSaver {
         try {
             // swtpm replaces the file at each change.
             var attributes =
-                    Files.readAttributes(replica.files().tpmState(), BasicFileAttributes.class);
+                    Files.readAttributes(replica.files().tpmStateFile(), BasicFileAttributes.class);
             var version = attributes.fileKey() + " " + attributes.lastModifiedTime();
-            if (!version.equals(seenVersion)) {
+            if (!version.equals(savedFileVersion)) {
                 save();
-                seenVersion = version;
+                savedFileVersion = version;
             }
-            failures = 0;
+            consecutiveFailures = 0;
             problem = Optional.empty();
         } catch (NoSuchFileException _) {
             // The TPM has no state yet.
         } catch (IOException | RuntimeException e) {
-            if (++failures == FAILURE_REPORT_THRESHOLD) {
-                log.warn("{}: cannot save the TPM state; retrying", replica.runRight(), e);
+            if (++consecutiveFailures == FAILURE_REPORT_THRESHOLD) {
+                log.warn("{}: cannot save the TPM state; retrying", replica.replicaId(), e);
                 problem =
                         Optional.of(
                                 "its TPM state cannot be saved, so a restart would lose recent changes: "
@@ -157,7 +157,7 @@ public final class TpmSaver {
             return;
         }
         byte[] state;
-        try (var in = Files.newInputStream(replica.files().tpmState())) {
+        try (var in = Files.newInputStream(replica.files().tpmStateFile())) {
             state = in.readNBytes(TpmSlots.MAX_STATE_BYTES + 1);
         }
         if (state.length == 0 || state.length > TpmSlots.MAX_STATE_BYTES) {
@@ -181,12 +181,12 @@ public final class TpmSaver {
         try {
             return NbdClient.open(socket, EXPORT_NAME);
         } catch (IOException _) {
-            var server = QmpClient.arguments();
-            server.putObject("addr")
+            var serverArguments = QmpClient.arguments();
+            serverArguments.putObject("addr")
                     .put("type", "unix")
                     .putObject("data")
                     .put("path", socket.toString());
-            executeIdempotently("nbd-server-start", server);
+            executeIdempotently("nbd-server-start", serverArguments);
             executeIdempotently(
                     "block-export-add",
                     QmpClient.arguments()

@@ -31,7 +31,7 @@ public record XenGuest(Replica replica) {
     private static final Logger log = LoggerFactory.getLogger(XenGuest.class);
     private static final Virsh VIRSH = new Virsh(AdoptedDomain.Driver.XEN);
     private static final Duration COMMAND_TIMEOUT = Duration.ofSeconds(30);
-    private static final long POLL_MILLIS = 1000;
+    private static final long MIN_POLL_INTERVAL_MILLIS = 1000;
 
     /** Limits polling to about 5% of the time on a slow dom0. */
     private static final int SLEEP_TO_POLL_RATIO = 20;
@@ -43,14 +43,14 @@ public record XenGuest(Replica replica) {
         var spec = replica.spec();
         var directory = replica.libvirt().createStartDirectory();
         var devices = new ArrayList<Path>();
-        for (int k = 0; k < spec.disks().size(); k++) {
-            storage.exportAsFile(replica.runRight(), spec, k, directory.disk(k));
+        for (int diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
+            storage.exportAsFile(replica.replicaId(), spec, diskIndex, directory.diskPath(diskIndex));
             // Create the loop device here. If Xen's block script created it, the device would leak
             // after the storage daemon exits.
             var losetup =
                     Tool.run(
                             COMMAND_TIMEOUT,
-                            List.of("losetup", "--find", "--show", directory.disk(k).toString()));
+                            List.of("losetup", "--find", "--show", directory.diskPath(diskIndex).toString()));
             if (!losetup.isSuccess()) {
                 throw new HypervisorException(
                         "Cannot create a loop device: " + losetup.errorMessage(), true);
@@ -58,13 +58,13 @@ public record XenGuest(Replica replica) {
             devices.add(Path.of(losetup.output().strip()));
         }
         replica.libvirt()
-                .create(
+                .createPausedDomain(
                         new StartDefinition(spec, directory).forXen(replica.taps(), devices),
                         directory);
-        var id = VIRSH.query("domid", uuid());
-        Files.writeString(idFile(), id);
+        var domainId = VIRSH.query("domid", uuid());
+        Files.writeString(domainIdFile(), domainId);
         new Watchdog(replica.files().watchdogSocket(ReplicaFiles.Role.STORAGE))
-                .guardXenDomain(Integer.parseInt(id));
+                .guardXenDomain(Integer.parseInt(domainId));
     }
 
     public void resume() {
@@ -77,7 +77,7 @@ public record XenGuest(Replica replica) {
      */
     void shutDown() {
         try {
-            var key = "/local/domain/" + Files.readString(idFile()) + "/control/shutdown";
+            var key = "/local/domain/" + Files.readString(domainIdFile()) + "/control/shutdown";
             var result = Tool.run(COMMAND_TIMEOUT, List.of("xenstore-write", key, "poweroff"));
             if (!result.isSuccess()) {
                 throw new IOException(result.errorMessage());
@@ -85,7 +85,7 @@ public record XenGuest(Replica replica) {
         } catch (IOException e) {
             log.warn(
                     "{}: could not send the shutdown request: {}",
-                    replica.runRight(),
+                    replica.replicaId(),
                     e.getMessage());
         }
     }
@@ -95,16 +95,16 @@ public record XenGuest(Replica replica) {
      * exited or Belay has detached from it.
      */
     void watch(Runnable onPoweredOff) {
-        int id;
+        int domainId;
         try {
-            id = Integer.parseInt(Files.readString(idFile()));
+            domainId = Integer.parseInt(Files.readString(domainIdFile()));
         } catch (IOException e) {
             replica.killWithReason("its domain ID is unreadable: " + e);
             return;
         }
         while (!replica.isDetached() && replica.isMainProcessAlive()) {
-            var startNanos = TimeMark.now();
-            var state = XenHost.state(id);
+            var pollStartedAt = TimeMark.now();
+            var state = XenHost.guestState(domainId);
             if (state != XenHost.GuestState.RUNNING && replica.isMainProcessAlive()) {
                 if (state == XenHost.GuestState.POWERED_OFF) {
                     onPoweredOff.run();
@@ -113,8 +113,8 @@ public record XenGuest(Replica replica) {
             }
             if (!Await.sleepMillis(
                     Math.clamp(
-                            startNanos.elapsed().multipliedBy(SLEEP_TO_POLL_RATIO).toMillis(),
-                            POLL_MILLIS,
+                            pollStartedAt.elapsed().multipliedBy(SLEEP_TO_POLL_RATIO).toMillis(),
+                            MIN_POLL_INTERVAL_MILLIS,
                             COMMAND_TIMEOUT.toMillis()))) {
                 return;
             }
@@ -126,23 +126,23 @@ public record XenGuest(Replica replica) {
         if (VIRSH.statusXml(adopted.domain()).contains(directory.ticket())) {
             VIRSH.destroyIfStartedByBelay(adopted.domain(), adopted.uuid());
         }
-        try (var loops = Files.newDirectoryStream(Path.of("/sys/block"), "loop*")) {
-            for (var loop : loops) {
-                var file = loop.resolve("loop/backing_file");
+        try (var loopDevices = Files.newDirectoryStream(Path.of("/sys/block"), "loop*")) {
+            for (var loopDevice : loopDevices) {
+                var file = loopDevice.resolve("loop/backing_file");
                 if (Files.exists(file)
                         && Files.readString(file).startsWith(directory.path() + "/")) {
                     Tool.run(
                             COMMAND_TIMEOUT,
-                            List.of("losetup", "--detach", "/dev/" + loop.getFileName()));
+                            List.of("losetup", "--detach", "/dev/" + loopDevice.getFileName()));
                 }
             }
         }
-        for (int k = 0; k < spec.disks().size(); k++) {
-            Tool.run(COMMAND_TIMEOUT, List.of("umount", "--lazy", directory.disk(k).toString()));
+        for (int diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
+            Tool.run(COMMAND_TIMEOUT, List.of("umount", "--lazy", directory.diskPath(diskIndex).toString()));
         }
     }
 
-    private Path idFile() {
+    private Path domainIdFile() {
         return replica.files().dir().resolve("domain-id");
     }
 

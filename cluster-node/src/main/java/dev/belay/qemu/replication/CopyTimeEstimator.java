@@ -13,9 +13,9 @@ import java.util.function.Consumer;
  */
 public final class CopyTimeEstimator {
     /** Long enough for a stable rate, and short enough to reflect a slowdown. */
-    private static final Duration WINDOW = Duration.ofSeconds(20);
+    private static final Duration RATE_WINDOW = Duration.ofSeconds(20);
 
-    private static final Duration MIN_WINDOW = Duration.ofSeconds(2);
+    private static final Duration MIN_RATE_WINDOW = Duration.ofSeconds(2);
     private static final Duration SAMPLE_INTERVAL = Duration.ofMillis(250);
 
     private record Sample(Duration time, long copiedBytes) {}
@@ -51,12 +51,12 @@ public final class CopyTimeEstimator {
                 || now.minus(samples.getLast().time()).compareTo(SAMPLE_INTERVAL) >= 0) {
             samples.add(new Sample(now, copiedBytes));
         }
-        while (now.minus(samples.getFirst().time()).compareTo(WINDOW) > 0) {
+        while (now.minus(samples.getFirst().time()).compareTo(RATE_WINDOW) > 0) {
             samples.removeFirst();
         }
         var oldestSample = samples.getFirst();
         var elapsed = now.minus(oldestSample.time());
-        if (elapsed.compareTo(MIN_WINDOW) >= 0) {
+        if (elapsed.compareTo(MIN_RATE_WINDOW) >= 0) {
             var bytesInWindow = copiedBytes - oldestSample.copiedBytes();
             remainingTime =
                     bytesInWindow <= 0

@@ -51,7 +51,7 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
             QemuSettings settings, Replica replica, PairQmp qmp, int clusterVersion)
             throws IOException {
         if (clusterVersion >= MIN_CLUSTER_VERSION && replica.spec().isMirrored()) {
-            var file = new DiskCopyPaths(settings).flushCounter(replica.runRight().vm());
+            var file = new DiskCopyPaths(settings).flushCounter(replica.replicaId().vm());
             if (file.toFile().length() != RECORD_BYTES) {
                 DurableFile.write(file, new byte[RECORD_BYTES]);
             }
@@ -63,16 +63,16 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
      * Increments the count on both servers. Call this after a successful flush of the peer's disk.
      */
     public void increment(PairAddress peerAddress) throws IOException {
-        long nextCount = count() + 1;
-        try (var export = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
-            export.write(
+        long nextCount = localCount() + 1;
+        try (var client = NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
+            client.write(
                     0,
                     ByteBuffer.allocate(RECORD_BYTES)
                             .putLong(peerEpoch.value())
                             .putLong(nextCount)
                             .array());
-            export.flush();
-        } catch (NbdClient.UnknownExport e) {
+            client.flush();
+        } catch (NbdClient.UnknownExportException e) {
             if (nextCount > 1) {
                 // If the count stopped advancing, a copy rolled back to this point would appear
                 // current.
@@ -82,18 +82,18 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
             // cut.
             return;
         }
-        DurableFile.write(file(), Long.toString(nextCount));
+        DurableFile.write(localFile(), Long.toString(nextCount));
     }
 
     public boolean peerHasAllFlushedWrites(PairAddress peerAddress) {
         try {
-            long expectedCount = count();
+            long expectedCount = localCount();
             if (expectedCount == 0) {
                 return true;
             }
-            try (var export =
+            try (var client =
                     NbdClient.open(peerAddress.host(), peerAddress.nbdPort(), EXPORT_NAME)) {
-                var peerRecord = ByteBuffer.wrap(export.read(0, RECORD_BYTES));
+                var peerRecord = ByteBuffer.wrap(client.read(0, RECORD_BYTES));
                 if (peerRecord.getLong() == peerEpoch.value()
                         && peerRecord.getLong() >= expectedCount) {
                     return true;
@@ -113,11 +113,11 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
         return false;
     }
 
-    private long count() throws IOException {
-        return Files.notExists(file()) ? 0 : Long.parseLong(Files.readString(file()));
+    private long localCount() throws IOException {
+        return Files.notExists(localFile()) ? 0 : Long.parseLong(Files.readString(localFile()));
     }
 
-    private Path file() {
-        return files.flushCount(peerEpoch);
+    private Path localFile() {
+        return files.flushCountFile(peerEpoch);
     }
 }

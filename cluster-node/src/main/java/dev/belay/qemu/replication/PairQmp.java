@@ -2,7 +2,7 @@ package dev.belay.qemu.replication;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.os.Await;
 import dev.belay.qemu.qmp.QmpClient;
 import dev.belay.qemu.qmp.QmpException;
@@ -42,7 +42,7 @@ public final class PairQmp {
      */
     private static final int MAX_YANK_ATTEMPTS = 20;
 
-    private final RunRight runRight;
+    private final ReplicaId replicaId;
     private final Supplier<@Nullable QmpClient> client;
     private final Duration timeout;
 
@@ -51,19 +51,19 @@ public final class PairQmp {
      *
      * @param client supplies the replica's current connection
      */
-    public PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client) {
-        this(runRight, client, DEFAULT_TIMEOUT);
+    public PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> client) {
+        this(replicaId, client, DEFAULT_TIMEOUT);
     }
 
-    private PairQmp(RunRight runRight, Supplier<@Nullable QmpClient> client, Duration timeout) {
-        this.runRight = runRight;
+    private PairQmp(ReplicaId replicaId, Supplier<@Nullable QmpClient> client, Duration timeout) {
+        this.replicaId = replicaId;
         this.client = client;
         this.timeout = timeout;
     }
 
     /** Returns a copy with a different default timeout. */
     public PairQmp withTimeout(Duration newTimeout) {
-        return new PairQmp(runRight, client, newTimeout);
+        return new PairQmp(replicaId, client, newTimeout);
     }
 
     public QmpClient client() {
@@ -72,7 +72,7 @@ public final class PairQmp {
             throw QmpException.of(
                     QmpException.Kind.NOT_SENT,
                     "connect",
-                    "QEMU for " + runRight + " is not responding");
+                    "QEMU for " + replicaId + " is not responding");
         }
         return connection;
     }
@@ -157,11 +157,11 @@ public final class PairQmp {
     }
 
     /** Returns each block node's children, as a map from child role to node name. */
-    public Map<String, Map<String, String>> nodes() {
+    public Map<String, Map<String, String>> blockNodes() {
         var childrenByNode = new HashMap<String, Map<String, String>>();
         for (var node : run("query-named-block-nodes", QmpClient.arguments().put("flat", true))) {
             if (!node.has("children")) {
-                return nodesFromGraph();
+                return blockNodesFromDebugGraph();
             }
             var children = new TreeMap<String, String>();
             for (var child : node.path("children")) {
@@ -176,7 +176,7 @@ public final class PairQmp {
      * Reads the children from the debug block graph. Before QEMU 10.1, no other command reports
      * them, and VMs managed by libvirt may use such a version.
      */
-    private Map<String, Map<String, String>> nodesFromGraph() {
+    private Map<String, Map<String, String>> blockNodesFromDebugGraph() {
         var graph = run("x-debug-query-block-graph");
         var names = new HashMap<JsonNode, String>();
         var childrenByNode = new HashMap<String, Map<String, String>>();
@@ -212,7 +212,7 @@ public final class PairQmp {
         var children = nodes.get("childs" + diskIndex);
         return children == null
                 || List.copyOf(children.values())
-                        .equals(List.of(PairCommand.parentNodeName(diskIndex)));
+                        .equals(List.of(PairQemuArguments.parentNodeName(diskIndex)));
     }
 
     /**
@@ -224,7 +224,7 @@ public final class PairQmp {
         return children != null && ("active" + diskIndex).equals(children.get("file"));
     }
 
-    public long size(String node) {
+    public long sizeInBytes(String node) {
         return findNode(node)
                 .map(info -> info.path("image").path("virtual-size").asLong())
                 .orElseThrow(() ->
@@ -299,12 +299,12 @@ public final class PairQmp {
         run("block-dirty-bitmap-merge", arguments);
     }
 
-    public void deleteNodes(List<String> names) {
-        var existingNodes = nodes();
+    public void deleteBlockNodes(List<String> names) {
+        var existingNodes = blockNodes();
         runForEach("blockdev-del", "node-name", names.stream().filter(existingNodes::containsKey));
     }
 
-    public void reopen(int diskIndex, String childNode) {
+    public void switchDiskTo(int diskIndex, String childNode) {
         runAll(Stream.of(reopenCommand(diskIndex, childNode)));
     }
 
@@ -322,7 +322,7 @@ public final class PairQmp {
     }
 
     /** Maps each character device in the reply to its filename, which describes its endpoint. */
-    public static Map<String, String> chardevs(JsonNode reply) {
+    public static Map<String, String> parseChardevs(JsonNode reply) {
         var filenames = new HashMap<String, String>();
         reply.forEach(
                 info -> filenames.put(info.path("label").asText(), info.path("filename").asText()));
@@ -330,7 +330,7 @@ public final class PairQmp {
     }
 
     public Map<String, String> chardevs() {
-        return chardevs(run("query-chardev"));
+        return parseChardevs(run("query-chardev"));
     }
 
     public void removeChardevs(List<String> ids) {
@@ -339,10 +339,10 @@ public final class PairQmp {
     }
 
     public boolean hasObject(String id) {
-        return objects().contains(id);
+        return objectIds().contains(id);
     }
 
-    private List<String> objects() {
+    private List<String> objectIds() {
         return StreamSupport.stream(
                         run("qom-list", QmpClient.arguments().put("path", "/objects"))
                                 .spliterator(),
@@ -362,7 +362,7 @@ public final class PairQmp {
             if (e.kind() != QmpException.Kind.REFUSED) {
                 throw e;
             }
-            var existingNames = objects();
+            var existingNames = objectIds();
             runForEach("object-del", "id", ids.stream().filter(existingNames::contains));
         }
     }
@@ -394,7 +394,7 @@ public final class PairQmp {
         return replies.stream().map(Await::result).toList();
     }
 
-    public Map<String, JsonNode> jobs() {
+    public Map<String, JsonNode> blockJobs() {
         var jobsById = new HashMap<String, JsonNode>();
         run("query-block-jobs").forEach(job -> jobsById.put(job.path("device").asText(), job));
         return jobsById;
@@ -406,7 +406,7 @@ public final class PairQmp {
         return status.isEmpty() ? "none" : status;
     }
 
-    public String status() {
+    public String runState() {
         return run("query-status").path("status").asText();
     }
 

@@ -1,7 +1,7 @@
 package dev.belay.qemu.replication;
 
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.WireName;
 import dev.belay.os.DurableFile;
 import dev.belay.qemu.host.StoredJson;
@@ -15,7 +15,7 @@ import java.util.Optional;
  * servers. The state is stored in a file, so that it survives a node restart. A standalone replica
  * has no such file.
  *
- * @param address the address on which the secondary listens
+ * @param secondaryAddress the address on which the secondary listens
  * @param lockstepCommitted whether the cluster has committed that the pair is in lockstep
  *     (safety.md 14)
  * @param keepAliveDeadline the end of the grace period that lets this replica keep running during a
@@ -23,13 +23,13 @@ import java.util.Optional;
  */
 public record PairState(
         Stage stage,
-        @WireName("partner") RunRight peer,
-        @WireName("at") PairAddress address,
+        @WireName("partner") ReplicaId peer,
+        @WireName("at") PairAddress secondaryAddress,
         @WireName("stored") boolean lockstepCommitted,
         @WireName("keptUntil") long keepAliveDeadline) {
 
     /** Creates the state of a pair that has not reached lockstep. */
-    public PairState(Stage stage, RunRight peer, PairAddress address) {
+    public PairState(Stage stage, ReplicaId peer, PairAddress address) {
         this(stage, peer, address, false, 0);
     }
 
@@ -77,7 +77,7 @@ public record PairState(
     }
 
     /** Returns whether the sync has completed, so that losing the peer must be handled. */
-    public boolean isJoined() {
+    public boolean hasCompletedSync() {
         return isLockstep()
                 || stage == Stage.MIRRORED
                 || stage == Stage.BORROWING
@@ -85,30 +85,30 @@ public record PairState(
     }
 
     public PairState withStage(Stage newStage) {
-        return new PairState(newStage, peer, address, lockstepCommitted, keepAliveDeadline);
+        return new PairState(newStage, peer, secondaryAddress, lockstepCommitted, keepAliveDeadline);
     }
 
     public PairState withLockstepCommitted() {
-        return new PairState(stage, peer, address, true, keepAliveDeadline);
+        return new PairState(stage, peer, secondaryAddress, true, keepAliveDeadline);
     }
 
     public PairState withKeepAliveDeadline(long deadline) {
-        return new PairState(stage, peer, address, lockstepCommitted, deadline);
+        return new PairState(stage, peer, secondaryAddress, lockstepCommitted, deadline);
     }
 
     /** Writes the state durably. */
     public void write(ReplicaFiles files) throws IOException {
-        DurableFile.write(files.pairState(), StoredJson.MAPPER.writeValueAsString(this));
+        DurableFile.write(files.pairStateFile(), StoredJson.MAPPER.writeValueAsString(this));
     }
 
     public static Optional<PairState> read(ReplicaFiles files) throws IOException {
-        return Files.exists(files.pairState())
+        return Files.exists(files.pairStateFile())
                 ? Optional.of(
-                        StoredJson.MAPPER.readValue(files.pairState().toFile(), PairState.class))
+                        StoredJson.MAPPER.readValue(files.pairStateFile().toFile(), PairState.class))
                 : Optional.empty();
     }
 
     public static void delete(ReplicaFiles files) throws IOException {
-        Files.deleteIfExists(files.pairState());
+        Files.deleteIfExists(files.pairStateFile());
     }
 }

@@ -18,33 +18,33 @@ public final class QuorumChildReplacer {
     /**
      * Replaces the lost child. This method can be retried after a failure.
      *
-     * @param nodes a current result of {@link PairQmp#nodes}
+     * @param childrenByNode a current result of {@link PairQmp#blockNodes}
      * @param isLost selects lost children by node name
      */
     public static void replaceLostChild(
             PairQmp qmp,
             int diskIndex,
             Epoch peerEpoch,
-            Map<String, Map<String, String>> nodes,
+            Map<String, Map<String, String>> childrenByNode,
             Predicate<String> isLost) {
-        var quorum = PairCommand.quorumNodeName(diskIndex, peerEpoch);
-        var placeholder = PairCommand.placeholderNodeName(diskIndex, peerEpoch);
-        PairCommand.placeholderNodes(
-                        diskIndex, peerEpoch, qmp.size(QemuCommand.topNodeName(diskIndex)))
+        var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, peerEpoch);
+        var placeholderNode = PairQemuArguments.placeholderNodeName(diskIndex, peerEpoch);
+        PairQemuArguments.placeholderNodes(
+                        diskIndex, peerEpoch, qmp.sizeInBytes(QemuCommand.topNodeName(diskIndex)))
                 .stream()
-                .filter(node -> !nodes.containsKey(node.path("node-name").asText()))
+                .filter(node -> !childrenByNode.containsKey(node.path("node-name").asText()))
                 .forEach(node -> qmp.run("blockdev-add", node));
-        var children = nodes.getOrDefault(quorum, Map.of());
-        if (!children.containsValue(placeholder)) {
+        var children = childrenByNode.getOrDefault(quorumNode, Map.of());
+        if (!children.containsValue(placeholderNode)) {
             qmp.run(
                     "x-blockdev-change",
-                    QmpClient.arguments().put("parent", quorum).put("node", placeholder));
+                    QmpClient.arguments().put("parent", quorumNode).put("node", placeholderNode));
         }
-        children.forEach((child, node) -> {
+        children.forEach((childSlot, node) -> {
             if (isLost.test(node)) {
                 qmp.run(
                         "x-blockdev-change",
-                        QmpClient.arguments().put("parent", quorum).put("child", child));
+                        QmpClient.arguments().put("parent", quorumNode).put("child", childSlot));
             }
         });
     }

@@ -16,7 +16,7 @@ public final class SyncProgressTracker {
     private final long laterStageBytes;
     private int reportedPercent = -1;
     private long lastPosition = -1;
-    private TimeMark lastAdvanceNanos = TimeMark.now();
+    private TimeMark lastAdvancedAt = TimeMark.now();
 
     /**
      * Creates a tracker.
@@ -46,7 +46,7 @@ public final class SyncProgressTracker {
     /** Restarts stall detection. Call this when a new phase begins. */
     public void resetStallTimer() {
         lastPosition = -1;
-        lastAdvanceNanos = TimeMark.now();
+        lastAdvancedAt = TimeMark.now();
     }
 
     /** Records progress, and throws if the byte count has not changed within the stall timeout. */
@@ -76,9 +76,9 @@ public final class SyncProgressTracker {
     public boolean isAdvancing(long position) {
         if (position != lastPosition) {
             lastPosition = position;
-            lastAdvanceNanos = TimeMark.now();
+            lastAdvancedAt = TimeMark.now();
         }
-        return !lastAdvanceNanos.isOlderThan(stallTimeout);
+        return !lastAdvancedAt.isOlderThan(stallTimeout);
     }
 
     public void reportQueuedBehind(String jobsAhead) {
@@ -86,9 +86,9 @@ public final class SyncProgressTracker {
     }
 
     /** Blocks while the sync is queued behind other bulk transfers on this server. */
-    public void awaitAdmission(Runnable checkAborted) {
+    public void awaitLocalTransferSlot(Runnable checkAborted) {
         context.ticket()
-                .await(jobsAhead -> {
+                .awaitSlot(jobsAhead -> {
                     checkAborted.run();
                     reportQueuedBehind(jobsAhead);
                 });

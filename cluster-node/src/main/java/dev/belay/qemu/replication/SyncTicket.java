@@ -38,9 +38,9 @@ public final class SyncTicket implements AutoCloseable {
         return new SyncTicket(queue, Urgency.BACKGROUND, "verifications", vm);
     }
 
-    /** Blocks like {@link BulkQueue#enter}. Call it at most once. */
-    public void await(Consumer<String> whileWaiting) {
-        slot = Optional.of(queue.enter(urgency, priority, jobDescription, whileWaiting));
+    /** Blocks like {@link BulkQueue#acquire}. Call it at most once. */
+    public void awaitSlot(Consumer<String> waitListener) {
+        slot = Optional.of(queue.acquire(urgency, priority, jobDescription, waitListener));
     }
 
     @Override

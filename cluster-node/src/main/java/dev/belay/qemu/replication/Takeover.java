@@ -85,7 +85,7 @@ public final class Takeover {
      * Whether preparation has been attempted. A retry must query QEMU to find out how far that
      * attempt got. Guarded by the lock.
      */
-    private boolean hasStarted;
+    private boolean wasPreparationAttempted;
 
     /**
      * Creates a takeover without starting it.
@@ -107,17 +107,17 @@ public final class Takeover {
 
     /** Performs the steps that do not depend on which replica the cluster selects. */
     public void prepare() throws IOException {
-        var laps = new LapTimer();
+        var lapTimer = new LapTimer();
         lock.lock();
         try {
-            prepare(laps);
+            prepareLocked(lapTimer);
         } finally {
             lock.unlock();
         }
         log.info(
                 "{} has prepared its takeover and is waiting to be selected: {}",
-                replica.runRight(),
-                laps.timings());
+                replica.replicaId(),
+                lapTimer.timings());
     }
 
     /**
@@ -131,34 +131,34 @@ public final class Takeover {
      * the marker is removed, however long that takes. The guest may run for a few milliseconds
      * before it is paused, but its output is blocked.
      */
-    private OverlayMerge prepare(LapTimer laps) throws IOException {
+    private OverlayMerge prepareLocked(LapTimer lapTimer) throws IOException {
         if (isClosed) {
             throw exitedException();
         }
         if (preparedMerge != null) {
-            laps.lap("prepared the takeover while the decision was pending");
+            lapTimer.lap("prepared the takeover while the decision was pending");
             return preparedMerge;
         }
         GuestPriority.boost(replica);
         var longTimeoutQmp = qmp.withTimeout(TAKEOVER_TIMEOUT);
         // Only this class ends lockstep, so the first attempt need not query QEMU.
         var merge =
-                new OverlayMerge(longTimeoutQmp, !hasStarted && lockstepObserved.getAsBoolean());
-        hasStarted = true;
+                new OverlayMerge(longTimeoutQmp, !wasPreparationAttempted && lockstepObserved.getAsBoolean());
+        wasPreparationAttempted = true;
         lockOutPrimary(longTimeoutQmp);
         // This must follow the lockout, because enabling flushes waits for the requests in flight,
         // and a dead primary may have left a request incomplete.
         UnflushedOverlays.enableFlushes(replica, diskCopies.paths(), longTimeoutQmp);
         merge.writeMarkers();
-        laps.lap("locked out the other server");
-        merge.pauseGuest(endLockstep(longTimeoutQmp, merge.isInLockstep));
-        laps.lap("took over");
+        lapTimer.lap("locked out the other server");
+        merge.pauseGuestIfRunning(endLockstep(longTimeoutQmp, merge.isInLockstep));
+        lapTimer.lap("took over");
         // Check again, because QEMU may have started the guest only after the previous check.
-        merge.pauseGuest(longTimeoutQmp.status());
+        merge.pauseGuestIfRunning(longTimeoutQmp.runState());
         // Attach to the bridges only now, when both the pause and the packet filter keep the guest
         // from transmitting.
-        Await.runConcurrently(merge::awaitMerged, replica::attachTapsToBridges);
-        laps.lap("committed the latest writes to disk");
+        Await.runConcurrently(merge::awaitMergedOrFailed, replica::attachTapsToBridges);
+        lapTimer.lap("committed the latest writes to disk");
         preparedMerge = merge;
         return merge;
     }
@@ -179,26 +179,26 @@ public final class Takeover {
     }
 
     private List<Timing> finishLocked(Await.Step unblockOutput) throws IOException {
-        var laps = new LapTimer();
-        var merge = prepare(laps);
+        var lapTimer = new LapTimer();
+        var merge = prepareLocked(lapTimer);
         unblockOutput.run();
         merge.resumeGuest();
         replica.tpmSaver().onTakeover();
         // The failover benchmark uses the timestamp of this log line, because the cluster records
         // the takeover only later.
-        log.info("{} is now serving clients", replica.runRight());
-        laps.lap("unblocked network output and resumed the guest");
-        announce(qmp.withTimeout(TAKEOVER_TIMEOUT), nicCount);
+        log.info("{} is now serving clients", replica.replicaId());
+        lapTimer.lap("unblocked network output and resumed the guest");
+        announceGuest(qmp.withTimeout(TAKEOVER_TIMEOUT), nicCount);
         // Clients are no longer waiting, and the remaining steps may be slow.
         GuestPriority.reset(replica);
         merge.blockIfMergeFailed();
-        removeLockstepNodes(qmp);
+        removeLockstepBlockNodes(qmp);
         // Close the flush counter's file, because keeping it open would make QEMU depend on the
         // local disk.
-        qmp.deleteNodes(List.of(FlushCounter.EXPORT_NAME));
-        diskCopies.discardOverlays(replica.spec(), replica.runRight().epoch());
-        laps.lap("released the temporary lockstep disk buffers");
-        return laps.timings();
+        qmp.deleteBlockNodes(List.of(FlushCounter.EXPORT_NAME));
+        diskCopies.discardOverlays(replica.spec(), replica.replicaId().epoch());
+        lapTimer.lap("released the temporary lockstep disk buffers");
+        return lapTimer.timings();
     }
 
     /**
@@ -210,7 +210,7 @@ public final class Takeover {
         try {
             if (!lock.tryLock(CLOSE_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
                 throw new HypervisorException(
-                        replica.runRight()
+                        replica.replicaId()
                                 + " exited during takeover, and writes to its disk directory are stuck. Nothing was cleaned up. Fix the storage or reboot the server.",
                         false);
             }
@@ -224,7 +224,7 @@ public final class Takeover {
 
     private HypervisorException exitedException() {
         return new HypervisorException(
-                replica.runRight()
+                replica.replicaId()
                         + " exited during takeover. Its latest writes are preserved and will be committed to its disks the next time it starts on this server.",
                 true);
     }
@@ -235,14 +235,14 @@ public final class Takeover {
     private void lockOutPrimary(PairQmp longTimeoutQmp) throws IOException {
         Await.runConcurrently(
                 // Otherwise QEMU would keep waiting for a hung or unreachable primary.
-                () -> qmp.yankMigration(idsForAllNics(PairCommand::secondaryChardevs)),
+                () -> qmp.yankMigration(idsForAllNics(PairQemuArguments::secondaryChardevs)),
                 () -> {
                     // A primary that is still alive could write to the disk copy through the NBD
                     // server.
                     qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                     // Remove the redirectors to the primary. From now on, output is blocked only at
                     // the tap.
-                    longTimeoutQmp.removeObjects(idsForAllNics(PairCommand::secondaryObjects));
+                    longTimeoutQmp.removeObjects(idsForAllNics(PairQemuArguments::secondaryFilterObjectIds));
                 });
     }
 
@@ -257,7 +257,7 @@ public final class Takeover {
         while (!hasLeftLockstep(status)) {
             if (deadline.hasPassed() || !Await.sleepMillis(Await.POLL_MILLIS)) {
                 throw new HypervisorException(
-                        replica.runRight()
+                        replica.replicaId()
                                 + " took over, but its guest is not running: QEMU reports '"
                                 + status
                                 + "'. Belay will retry.",
@@ -274,8 +274,8 @@ public final class Takeover {
      */
     private static String runAndGetStatus(PairQmp qmp, List<Command> commands) {
         var replies = qmp.runAll(commands.stream());
-        var migration = replies.get(replies.size() - 2).path("status").asText();
-        return migration.equals("colo") ? migration : replies.getLast().path("status").asText();
+        var migrationStatus = replies.get(replies.size() - 2).path("status").asText();
+        return migrationStatus.equals("colo") ? migrationStatus : replies.getLast().path("status").asText();
     }
 
     /**
@@ -289,7 +289,7 @@ public final class Takeover {
     }
 
     /** Announces the guest's new location to the network switches. */
-    public static void announce(PairQmp qmp, int nicCount) {
+    public static void announceGuest(PairQmp qmp, int nicCount) {
         if (nicCount > 0) {
             qmp.run(
                     "announce-self",
@@ -301,16 +301,16 @@ public final class Takeover {
         }
     }
 
-    private void removeLockstepNodes(PairQmp qmp) {
-        qmp.removeChardevs(idsForAllNics(PairCommand::secondaryChardevs));
+    private void removeLockstepBlockNodes(PairQmp qmp) {
+        qmp.removeChardevs(idsForAllNics(PairQemuArguments::secondaryChardevs));
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
-            var localNode = QemuCommand.localCopyName(diskIndex, replica.runRight().epoch());
-            if (!qmp.nodes()
+            var localNode = QemuCommand.localCopyName(diskIndex, replica.replicaId().epoch());
+            if (!qmp.blockNodes()
                     .getOrDefault(QemuCommand.topNodeName(diskIndex), Map.of())
                     .containsValue(localNode)) {
-                qmp.reopen(diskIndex, localNode);
+                qmp.switchDiskTo(diskIndex, localNode);
             }
-            qmp.deleteNodes(PairCommand.secondaryNodeNames(diskIndex));
+            qmp.deleteBlockNodes(PairQemuArguments.secondaryNodeNames(diskIndex));
         }
         qmp.setMigrationCapabilities(false, "x-colo", "return-path");
     }
@@ -322,10 +322,10 @@ public final class Takeover {
     private final class OverlayMerge {
         private final PairQmp qmp;
         private final VmSpec spec = replica.spec();
-        private final Epoch epoch = replica.runRight().epoch();
+        private final Epoch epoch = replica.replicaId().epoch();
         private final Set<String> unmergedDisks = new TreeSet<>();
         private boolean isInLockstep;
-        private boolean isGuestPaused;
+        private boolean mustResumeGuest;
 
         private OverlayMerge(PairQmp qmp, boolean isInLockstep) {
             this.qmp = qmp;
@@ -338,15 +338,15 @@ public final class Takeover {
          */
         private void writeMarkers() throws IOException {
             isInLockstep = isInLockstep || qmp.migrationStatus().equals("colo");
-            var nodes = isInLockstep ? Map.<String, Map<String, String>>of() : qmp.nodes();
+            var blockNodes = isInLockstep ? Map.<String, Map<String, String>>of() : qmp.blockNodes();
             var overlaidDisks =
-                    disks(diskIndex -> isInLockstep || !PairQmp.areOverlaysMerged(nodes, diskIndex))
+                    checkpointedDisks(diskIndex -> isInLockstep || !PairQmp.areOverlaysMerged(blockNodes, diskIndex))
                             .map(DiskSpec::name)
                             .toList();
-            unmergedDisks.addAll(diskCopies.markOverlaid(spec.name(), epoch, overlaidDisks));
+            unmergedDisks.addAll(diskCopies.markOverlaysUnmerged(spec.name(), epoch, overlaidDisks));
         }
 
-        private Stream<DiskSpec> disks(IntPredicate filter) {
+        private Stream<DiskSpec> checkpointedDisks(IntPredicate filter) {
             return spec.checkpointedDiskIndexes().stream()
                     .filter(filter::test)
                     .map(spec.disks()::get);
@@ -356,44 +356,44 @@ public final class Takeover {
          * Pauses a running guest. A guest that has panicked or is waiting for a disk is already
          * stopped.
          */
-        private void pauseGuest(String status) {
+        private void pauseGuestIfRunning(String status) {
             if (status.equals("running")) {
                 qmp.run("stop");
             }
             // An earlier attempt or node process may have paused the guest.
-            isGuestPaused |= status.equals("running") || status.equals("paused");
+            mustResumeGuest |= status.equals("running") || status.equals("paused");
         }
 
         private void resumeGuest() {
-            if (isGuestPaused) {
+            if (mustResumeGuest) {
                 qmp.run("cont");
-                isGuestPaused = false;
+                mustResumeGuest = false;
             }
         }
 
         /** Waits until every merge has completed or failed. */
-        private void awaitMerged() throws IOException {
-            for (var lastLogNanos = TimeMark.now(); !unmergedDisks.isEmpty(); ) {
+        private void awaitMergedOrFailed() throws IOException {
+            for (var lastLogTime = TimeMark.now(); !unmergedDisks.isEmpty(); ) {
                 if (!replica.isRunning()) {
                     throw exitedException();
                 }
-                var nodes = qmp.nodes();
+                var blockNodes = qmp.blockNodes();
                 for (var disk :
-                        disks(diskIndex -> PairQmp.areOverlaysMerged(nodes, diskIndex)).toList()) {
+                        checkpointedDisks(diskIndex -> PairQmp.areOverlaysMerged(blockNodes, diskIndex)).toList()) {
                     if (unmergedDisks.remove(disk.name())) {
                         diskCopies.markMerged(spec.name(), epoch, disk);
                     }
                 }
-                if (disks(diskIndex -> !PairQmp.isOverlayMergeStopped(nodes, diskIndex))
+                if (checkpointedDisks(diskIndex -> !PairQmp.isOverlayMergeStopped(blockNodes, diskIndex))
                         .map(DiskSpec::name)
                         .noneMatch(unmergedDisks::contains)) {
                     return;
                 }
-                if (lastLogNanos.isOlderThan(LOG_INTERVAL)) {
-                    lastLogNanos = TimeMark.now();
+                if (lastLogTime.isOlderThan(LOG_INTERVAL)) {
+                    lastLogTime = TimeMark.now();
                     log.warn(
                             "{} is still committing its latest writes to disks {}; the storage may be slow",
-                            replica.runRight(),
+                            replica.replicaId(),
                             unmergedDisks);
                 }
                 Await.sleepMillis(Await.POLL_MILLIS);
@@ -406,17 +406,17 @@ public final class Takeover {
          * the replica cannot get a new secondary.
          */
         private void blockIfMergeFailed() {
-            for (var nextLog = TimeMark.now();
+            for (var nextLogTime = TimeMark.now();
                     !unmergedDisks.isEmpty();
                     Await.sleepMillis(Await.POLL_MILLIS)) {
                 if (!replica.isRunning()) {
                     throw exitedException();
                 }
-                if (nextLog.hasPassed()) {
-                    nextLog = TimeMark.after(LOG_INTERVAL);
+                if (nextLogTime.hasPassed()) {
+                    nextLogTime = TimeMark.after(LOG_INTERVAL);
                     log.error(
                             "{} is running, but its latest writes could not be committed to disks {} and remain in overlay files. The storage may be full or failing. Fix it, then stop and start the VM, which has no secondary until then",
-                            replica.runRight(),
+                            replica.replicaId(),
                             unmergedDisks);
                 }
             }

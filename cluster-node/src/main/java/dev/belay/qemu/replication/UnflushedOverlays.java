@@ -40,10 +40,10 @@ public final class UnflushedOverlays {
     }
 
     /** Returns the file node for the named overlay. */
-    static ObjectNode fileNode(ReplicaFiles files, String overlay, Path file) {
+    static ObjectNode blockdevOptions(ReplicaFiles files, String overlayName, Path file) {
         return Files.exists(files.unflushedMarker())
-                ? namedFileNode(overlay, file, true)
-                : plainFileNode(file);
+                ? namedBlockdevOptions(overlayName, file, true)
+                : plainBlockdevOptions(file);
     }
 
     /**
@@ -62,15 +62,15 @@ public final class UnflushedOverlays {
             overlays.put(
                     "hidden" + diskIndex,
                     paths.hiddenOverlay(
-                            spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
+                            spec.name(), spec.disks().get(diskIndex), replica.replicaId().epoch()));
             overlays.put(
                     "active" + diskIndex,
                     paths.activeOverlay(
-                            spec.name(), spec.disks().get(diskIndex), replica.runRight().epoch()));
+                            spec.name(), spec.disks().get(diskIndex), replica.replicaId().epoch()));
         }
         var arguments = QmpClient.arguments();
         var options = arguments.putArray("options");
-        overlays.forEach((name, file) -> options.add(namedFileNode(name, file, false)));
+        overlays.forEach((name, file) -> options.add(namedBlockdevOptions(name, file, false)));
         // The qemu-io flushes write qcow2's cached metadata to the files, so that the fsync below
         // covers it.
         qmp.runAll(
@@ -90,13 +90,13 @@ public final class UnflushedOverlays {
         Files.deleteIfExists(replica.files().unflushedMarker());
     }
 
-    private static ObjectNode namedFileNode(String overlay, Path file, boolean noFlush) {
-        var node = plainFileNode(file).put("node-name", overlay + "-file");
-        node.putObject("cache").put("no-flush", noFlush);
-        return node;
+    private static ObjectNode namedBlockdevOptions(String overlayName, Path file, boolean noFlush) {
+        var options = plainBlockdevOptions(file).put("node-name", overlayName + "-file");
+        options.putObject("cache").put("no-flush", noFlush);
+        return options;
     }
 
-    private static ObjectNode plainFileNode(Path file) {
+    private static ObjectNode plainBlockdevOptions(Path file) {
         return QmpClient.arguments().put("driver", "file").put("filename", file.toString());
     }
 }

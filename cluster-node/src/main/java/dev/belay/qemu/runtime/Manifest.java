@@ -1,6 +1,6 @@
 package dev.belay.qemu.runtime;
 
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
 import dev.belay.qemu.host.HostBoot;
@@ -32,7 +32,7 @@ import java.util.Optional;
  */
 @RecordBuilder
 public record Manifest(
-        @WireName("right") RunRight runRight,
+        @WireName("right") ReplicaId replicaId,
         VmSpec spec,
         @WireName("boot") String bootId,
         Phase phase,
@@ -65,10 +65,10 @@ public record Manifest(
     }
 
     public static Manifest starting(
-            RunRight runRight, VmSpec spec, List<String> taps, List<Path> overlays)
+            ReplicaId replicaId, VmSpec spec, List<String> taps, List<Path> overlays)
             throws IOException {
         return new Manifest(
-                runRight,
+                replicaId,
                 spec,
                 HostBoot.currentId(),
                 Phase.STARTING,

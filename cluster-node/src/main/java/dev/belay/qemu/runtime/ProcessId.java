@@ -17,21 +17,21 @@ public record ProcessId(long pid, long startTicks) {
     /** A placeholder that is never alive. */
     public static final ProcessId NONE = new ProcessId(0, 0);
 
-    private static final int STATE_FIELD = 0;
-    private static final int START_TICKS_FIELD = 19;
+    private static final int STATE_INDEX = 0;
+    private static final int START_TICKS_INDEX = 19;
 
     public static Optional<ProcessId> of(long pid) {
         return readStat(pid)
-                .map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS_FIELD])));
+                .map(fields -> new ProcessId(pid, Long.parseLong(fields[START_TICKS_INDEX])));
     }
 
     /** Returns true if any thread of the process has not exited yet. */
     public boolean isAlive() {
         var fields = readStat(pid);
-        if (fields.isEmpty() || Long.parseLong(fields.get()[START_TICKS_FIELD]) != startTicks) {
+        if (fields.isEmpty() || Long.parseLong(fields.get()[START_TICKS_INDEX]) != startTicks) {
             return false;
         }
-        var state = fields.get()[STATE_FIELD];
+        var state = fields.get()[STATE_INDEX];
         return !(state.equals("Z") || state.equals("X")) || hasOtherThreads();
     }
 

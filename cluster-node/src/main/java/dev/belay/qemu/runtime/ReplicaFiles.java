@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * with a peer on another server; the primary of a pair replicates the VM to the secondary.
  */
 public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
-    private static final Logger log = LoggerFactory.getLogger(ReplicaFiles.class);
+    private static final Logger LOG = LoggerFactory.getLogger(ReplicaFiles.class);
     private static final int MAX_SOCKET_PATH_BYTES = 107;
 
     /**
@@ -80,7 +80,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         }
     }
 
-    public boolean socketPathsFit() {
+    public boolean areSocketPathsShortEnough() {
         return watchdogSocket(Role.STORAGE).toString().getBytes(UTF_8).length
                 <= MAX_SOCKET_PATH_BYTES;
     }
@@ -93,13 +93,13 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
      * Returns the file that stores the replica's role in its pair. It does not exist while the
      * replica is unpaired.
      */
-    public Path pairState() {
+    public Path pairStateFile() {
         return dir.resolve("pair.json");
     }
 
     /** Returns the marker file that is created when contact with the given peer is lost. */
-    public Path peerLostMarker(Epoch peer) {
-        return dir.resolve("missed-" + peer);
+    public Path peerLostMarker(Epoch peerEpoch) {
+        return dir.resolve("missed-" + peerEpoch);
     }
 
     /** Returns a socket that connects QEMU's network filters on a primary. */
@@ -111,7 +111,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
      * Returns the checksum file for a disk. The primary uses the checksums to find the blocks that
      * it must copy.
      */
-    public Path checksums(int diskIndex) {
+    public Path checksumFile(int diskIndex) {
         return dir.resolve("sums" + diskIndex);
     }
 
@@ -119,13 +119,13 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
      * Returns the marker file that is created when verification finds differences between the
      * primary's and the peer's disks.
      */
-    public Path differencesMarker(Epoch peer) {
-        return dir.resolve("differs." + peer);
+    public Path differencesMarker(Epoch peerEpoch) {
+        return dir.resolve("differs." + peerEpoch);
     }
 
     /** Returns the file that records how many times the primary has flushed the peer's disks. */
-    public Path flushCount(Epoch peer) {
-        return dir.resolve("flushes." + peer);
+    public Path flushCountFile(Epoch peerEpoch) {
+        return dir.resolve("flushes." + peerEpoch);
     }
 
     public Path qmpSocket(Role role) {
@@ -136,7 +136,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("libvirt");
     }
 
-    public Optional<StartDirectory> startDirectory() {
+    public Optional<StartDirectory> libvirtStartDirectory() {
         return StartDirectory.fromLink(libvirtLink());
     }
 
@@ -145,7 +145,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
      * or the watchdog sockets.
      */
     private Path qemuSocketDir() {
-        return startDirectory().map(StartDirectory::path).orElse(dir);
+        return libvirtStartDirectory().map(StartDirectory::path).orElse(dir);
     }
 
     /**
@@ -156,7 +156,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("unflushed");
     }
 
-    public AccessGrants grants(Role role) {
+    public AccessGrants accessGrants(Role role) {
         return new AccessGrants(dir.resolve(role.baseName + ".grants"));
     }
 
@@ -169,7 +169,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /** Returns the combined log of the process and its watchdog. */
-    public Path log(Role role) {
+    public Path logFile(Role role) {
         return dir.resolve(role.baseName + ".log");
     }
 
@@ -204,7 +204,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("tpm/state");
     }
 
-    public Path tpmState() {
+    public Path tpmStateFile() {
         return tpmDirectory().resolve("tpm2-00.permall");
     }
 
@@ -220,7 +220,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     /** Returns the last lines of the process's log, for an error message. */
     public String logTail(Role role) {
         try {
-            var lines = Files.readAllLines(log(role), ISO_8859_1);
+            var lines = Files.readAllLines(logFile(role), ISO_8859_1);
             var lastLines = lines.subList(Math.max(0, lines.size() - 3), lines.size());
             return lastLines.isEmpty() ? "no output" : String.join("; ", lastLines);
         } catch (IOException e) {
@@ -240,7 +240,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         try {
             ConsoleLogs.save(this);
         } catch (IOException | RuntimeException e) {
-            log.warn("Could not save the last serial console output of {} {}", vm, epoch, e);
+            LOG.warn("Could not save the last serial console output of {} {}", vm, epoch, e);
         }
         if (Files.isDirectory(dir)) {
             try (var files = Files.list(dir)) {

@@ -35,9 +35,9 @@ public final class ReplicaLogRotator implements AutoCloseable {
         while (Await.sleepMillis(CHECK_INTERVAL.toMillis())) {
             try {
                 for (var files : ReplicaFiles.listAll(runDir)) {
-                    rotate(files.serialLog());
+                    rotateIfTooLarge(files.serialLog());
                     for (var role : ReplicaFiles.Role.values()) {
-                        rotate(files.log(role));
+                        rotateIfTooLarge(files.logFile(role));
                     }
                 }
             } catch (IOException | RuntimeException e) {
@@ -51,7 +51,7 @@ public final class ReplicaLogRotator implements AutoCloseable {
      * process uses append mode, so its next write goes to the start of the emptied file. Output
      * written during the rotation may be lost.
      */
-    static void rotate(Path logFile) throws IOException {
+    static void rotateIfTooLarge(Path logFile) throws IOException {
         if (!Files.exists(logFile) || Files.size(logFile) <= MAX_FILE_BYTES) {
             return;
         }

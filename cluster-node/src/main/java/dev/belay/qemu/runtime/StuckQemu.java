@@ -15,7 +15,7 @@ import java.nio.file.Path;
 public final class StuckQemu {
     private StuckQemu() {}
 
-    public static void record(ReplicaFiles files, ProcessId qemu) throws IOException {
+    public static void markStuck(ReplicaFiles files, ProcessId qemu) throws IOException {
         DurableFile.write(markerFile(files), StoredJson.MAPPER.writeValueAsString(qemu));
     }
 

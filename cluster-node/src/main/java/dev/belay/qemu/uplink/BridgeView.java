@@ -26,7 +26,7 @@ import java.util.regex.Pattern;
  */
 public record BridgeView(
         List<Link> links,
-        TapNames names,
+        TapNames tapNames,
         Map<String, String> configuredUplinks,
         Optional<Link> clusterLink,
         boolean failoverAllowed,
@@ -59,17 +59,17 @@ public record BridgeView(
         return links.stream().filter(link -> link.name().equals(name)).findFirst();
     }
 
-    public Set<String> bridges() {
+    public Set<String> bridgeNames() {
         return links.stream()
                 .filter(Link::isBridge)
                 .map(Link::name)
-                .filter(name -> !name.startsWith(names.prefix()))
+                .filter(name -> !name.startsWith(tapNames.prefix()))
                 .collect(toSet());
     }
 
     List<Link> taps(String bridge) {
         return link(bridge).map(this::ports).orElse(List.of()).stream()
-                .filter(port -> names.isTap(port.name()))
+                .filter(port -> tapNames.isTap(port.name()))
                 .toList();
     }
 
@@ -77,17 +77,17 @@ public record BridgeView(
         return links.stream().filter(port -> port.masterIndex() == bridge.index()).toList();
     }
 
-    public Uplink uplink(String name) {
-        boolean inUse = !taps(name).isEmpty() || isFailedOver(name);
-        var bridge = link(name).filter(Link::isBridge);
+    public Uplink uplink(String bridgeName) {
+        boolean inUse = !taps(bridgeName).isEmpty() || isFailedOver(bridgeName);
+        var bridge = link(bridgeName).filter(Link::isBridge);
         if (bridge.isEmpty()) {
             return new Uplink(
-                    name,
+                    bridgeName,
                     Health.UNKNOWN,
-                    "there is no bridge " + name,
+                    "there is no bridge " + bridgeName,
                     inUse,
                     false,
-                    Optional.of("there is no bridge " + name));
+                    Optional.of("there is no bridge " + bridgeName));
         }
         return uplink(bridge.get(), inUse);
     }
@@ -99,13 +99,13 @@ public record BridgeView(
     }
 
     private Uplink uplink(Link bridge, boolean inUse) {
-        var name = bridge.name();
+        var bridgeName = bridge.name();
         var port = uplinkPort(bridge);
-        var gatewayUnreachable = Boolean.FALSE.equals(gatewayReachability.get(name));
+        var gatewayUnreachable = Boolean.FALSE.equals(gatewayReachability.get(bridgeName));
         var health =
                 port.isEmpty()
                         ? Health.UNKNOWN
-                        : !port.get().hasCarrier() || (gatewayUnreachable && isFailedOver(name))
+                        : !port.get().hasCarrier() || (gatewayUnreachable && isFailedOver(bridgeName))
                                 ? Health.FAILED
                                 : gatewayUnreachable ? Health.DEGRADED : Health.HEALTHY;
         var reason =
@@ -117,11 +117,11 @@ public record BridgeView(
                                         ? "the gateway is not responding on " + port.get().name()
                                         : "";
         return new Uplink(
-                name,
+                bridgeName,
                 health,
                 reason,
                 inUse,
-                Boolean.TRUE.equals(gatewayReachability.get(name)),
+                Boolean.TRUE.equals(gatewayReachability.get(bridgeName)),
                 failoverBlocker(bridge));
     }
 
@@ -130,7 +130,7 @@ public record BridgeView(
      * known to work, so a failed local probe means that the local uplink is at fault.
      */
     private boolean isFailedOver(String bridge) {
-        return !taps(names.failoverBridge(bridge)).isEmpty();
+        return !taps(tapNames.failoverBridge(bridge)).isEmpty();
     }
 
     private String unknownUplinkMessage(Link bridge) {
@@ -142,7 +142,7 @@ public record BridgeView(
     /** Returns the bridge's ports that could be its uplink. */
     public List<Link> uplinkCandidates(Link bridge) {
         var configuredUplink = configuredUplinks.get(bridge.name());
-        var ports = ports(bridge).stream().filter(port -> !port.name().startsWith(names.prefix()));
+        var ports = ports(bridge).stream().filter(port -> !port.name().startsWith(tapNames.prefix()));
         return configuredUplink == null
                 ? ports.filter(port -> !GUEST_DEVICE_KINDS.contains(port.kind())).toList()
                 : ports.filter(port -> port.name().equals(configuredUplink)).toList();
@@ -150,26 +150,26 @@ public record BridgeView(
 
     /** Returns the reason why uplink failover is impossible for the bridge, if any. */
     private Optional<String> failoverBlocker(Link bridge) {
-        var name = bridge.name();
+        var bridgeName = bridge.name();
         if (!failoverAllowed) {
             return Optional.of("belay.detour.allowed is off");
         }
-        if (!SAFE_NAME.matcher(name).matches()) {
+        if (!SAFE_NAME.matcher(bridgeName).matches()) {
             return Optional.of(
-                    "the bridge name %s contains unsupported characters".formatted(name));
+                    "the bridge name %s contains unsupported characters".formatted(bridgeName));
         }
         if (bridge.spanningTree()) {
             return Optional.of(
-                    "%s has STP enabled, which delays forwarding on new ports".formatted(name));
+                    "%s has STP enabled, which delays forwarding on new ports".formatted(bridgeName));
         }
         if (bridge.vlanAware()) {
-            return Optional.of("%s has VLAN filtering enabled".formatted(name));
+            return Optional.of("%s has VLAN filtering enabled".formatted(bridgeName));
         }
         if (clusterLink.isEmpty()) {
             return Optional.of("the cluster network interface is unknown");
         }
         return sendsThrough(clusterLink.get(), bridge)
-                ? Optional.of("the cluster network also uses %s".formatted(name))
+                ? Optional.of("the cluster network also uses %s".formatted(bridgeName))
                 : Optional.empty();
     }
 

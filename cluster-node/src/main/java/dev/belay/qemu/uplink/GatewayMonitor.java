@@ -35,7 +35,7 @@ final class GatewayMonitor implements AutoCloseable {
     private static final int MAX_MISSED_PROBES = 4;
 
     /** The kernel's routing table. Addresses are hexadecimal, in native byte order. */
-    private static final Path ROUTES = Path.of("/proc/thread-self/net/route");
+    private static final Path ROUTING_TABLE_FILE = Path.of("/proc/thread-self/net/route");
 
     private static final String UNSPECIFIED_ADDRESS = "00000000";
 
@@ -44,14 +44,14 @@ final class GatewayMonitor implements AutoCloseable {
     }
 
     private final Map<String, String> configuredGateways;
-    private final Supplier<BridgeView> viewSupplier;
+    private final Supplier<BridgeView> bridgeViewSupplier;
     private final Runnable onChange;
 
     /**
      * Maps each bridge to its number of consecutive unanswered probes. An entry is added when the
      * gateway first replies.
      */
-    private final Map<String, Integer> missedProbes = new HashMap<>();
+    private final Map<String, Integer> missedProbesByBridge = new HashMap<>();
 
     private volatile Map<String, Boolean> reachability = Map.of();
     private volatile boolean closed;
@@ -65,10 +65,10 @@ final class GatewayMonitor implements AutoCloseable {
      */
     GatewayMonitor(
             Map<String, String> configuredGateways,
-            Supplier<BridgeView> viewSupplier,
+            Supplier<BridgeView> bridgeViewSupplier,
             Runnable onChange) {
         this.configuredGateways = configuredGateways;
-        this.viewSupplier = viewSupplier;
+        this.bridgeViewSupplier = bridgeViewSupplier;
         this.onChange = onChange;
     }
 
@@ -96,16 +96,16 @@ final class GatewayMonitor implements AutoCloseable {
      * exponential backoff can double the outage that clients see.
      */
     void probeAll(Prober prober, Runnable awaitReplies) {
-        var view = viewSupplier.get();
+        var view = bridgeViewSupplier.get();
         var probes = new HashMap<String, ArpProbe>();
         try {
-            for (var bridge : view.bridges()) {
-                send(prober, view, bridge).ifPresent(probe -> probes.put(bridge, probe));
+            for (var bridge : view.bridgeNames()) {
+                sendProbe(prober, view, bridge).ifPresent(probe -> probes.put(bridge, probe));
             }
             awaitReplies.run();
             probes.forEach(this::recordResult);
             var newReachability = new HashMap<String, Boolean>();
-            missedProbes.forEach((bridge, missedCount) ->
+            missedProbesByBridge.forEach((bridge, missedCount) ->
                     newReachability.put(bridge, missedCount < MAX_MISSED_PROBES));
             if (!newReachability.equals(reachability)) {
                 reachability = Map.copyOf(newReachability);
@@ -116,14 +116,14 @@ final class GatewayMonitor implements AutoCloseable {
         }
     }
 
-    private Optional<ArpProbe> send(Prober prober, BridgeView view, String bridge) {
+    private Optional<ArpProbe> sendProbe(Prober prober, BridgeView view, String bridge) {
         try {
             var gateway = gateway(bridge);
             var uplink = view.link(bridge).flatMap(view::uplinkPort).filter(Link::hasCarrier);
             if (gateway.isPresent() && uplink.isPresent()) {
                 return Optional.of(prober.send(uplink.get(), gateway.get()));
             }
-            missedProbes.remove(bridge);
+            missedProbesByBridge.remove(bridge);
         } catch (IOException e) {
             // A probe that was not sent does not count as unanswered.
             log.debug("Could not probe the gateway of {}", bridge, e);
@@ -134,9 +134,9 @@ final class GatewayMonitor implements AutoCloseable {
     private void recordResult(String bridge, ArpProbe probe) {
         try {
             if (probe.hasReply()) {
-                missedProbes.put(bridge, 0);
+                missedProbesByBridge.put(bridge, 0);
             } else {
-                missedProbes.computeIfPresent(
+                missedProbesByBridge.computeIfPresent(
                         bridge, (_, missedCount) -> Math.min(missedCount + 1, MAX_MISSED_PROBES));
             }
         } catch (IOException e) {
@@ -149,7 +149,7 @@ final class GatewayMonitor implements AutoCloseable {
         if (configuredGateway != null) {
             return Optional.of((Inet4Address) InetAddress.getByName(configuredGateway));
         }
-        try (var routes = Files.lines(ROUTES)) {
+        try (var routes = Files.lines(ROUTING_TABLE_FILE)) {
             return routes.map(line -> line.split("\\s+"))
                     .filter(fields -> fields.length > 2)
                     .filter(fields ->
@@ -162,15 +162,15 @@ final class GatewayMonitor implements AutoCloseable {
     }
 
     private static Inet4Address parseAddress(String hex) {
-        int bytes = Integer.reverseBytes(Integer.parseUnsignedInt(hex, 16));
+        int address = Integer.reverseBytes(Integer.parseUnsignedInt(hex, 16));
         try {
             return (Inet4Address)
                     InetAddress.getByAddress(
                             new byte[] {
-                                (byte) (bytes >> 24),
-                                (byte) (bytes >> 16),
-                                (byte) (bytes >> 8),
-                                (byte) bytes
+                                (byte) (address >> 24),
+                                (byte) (address >> 16),
+                                (byte) (address >> 8),
+                                (byte) address
                             });
         } catch (UnknownHostException e) {
             throw new IllegalStateException("Invalid IPv4 address length", e);

@@ -65,15 +65,15 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
      *
      * @param uplinks the uplink port by bridge; detected for unlisted bridges
      * @param gateways the gateway by bridge; detected for unlisted bridges
-     * @param address returns a server's address on the cluster network
+     * @param addressLookup returns a server's address on the cluster network
      * @param port the UDP port of all tunnels
      */
     public record Settings(
-            TapNames names,
+            TapNames deviceNames,
             ServerName self,
             Map<String, String> uplinks,
             Map<String, String> gateways,
-            Function<ServerName, String> address,
+            Function<ServerName, String> addressLookup,
             int port,
             boolean failoverAllowed) {}
 
@@ -82,7 +82,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private final ExecutorService executor;
     private final LinkMonitor linkMonitor;
     private final GatewayMonitor gatewayMonitor;
-    private volatile BridgeView view;
+    private volatile BridgeView cachedView;
     private volatile boolean firewallChecked;
     private volatile Runnable listener = () -> {};
 
@@ -98,20 +98,20 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         this.announceGuests = announceGuests;
         this.executor = Executors.newSingleThreadExecutor(threadFactory);
         this.gatewayMonitor =
-                new GatewayMonitor(settings.gateways(), () -> view, this::onGatewaysChanged);
-        this.view = buildView(List.of());
+                new GatewayMonitor(settings.gateways(), () -> cachedView, this::onGatewaysChanged);
+        this.cachedView = buildView(List.of());
         gatewayMonitor.start(threadFactory);
         this.linkMonitor =
                 new LinkMonitor(
                         threadFactory,
                         links -> {
-                            view = buildView(links);
+                            cachedView = buildView(links);
                             listener.run();
                         });
     }
 
     private void onGatewaysChanged() {
-        view = buildView(view.links());
+        cachedView = buildView(cachedView.links());
         listener.run();
     }
 
@@ -122,40 +122,40 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     private BridgeView buildView(List<Link> links) {
         return new BridgeView(
                 links,
-                settings.names(),
+                settings.deviceNames(),
                 settings.uplinks(),
-                links.isEmpty() ? Optional.empty() : clusterDevice(links),
+                links.isEmpty() ? Optional.empty() : findClusterLink(links),
                 settings.failoverAllowed(),
                 gatewayMonitor.reachability());
     }
 
-    private Optional<Link> clusterDevice(List<Link> links) {
+    private Optional<Link> findClusterLink(List<Link> links) {
         try {
-            var localAddress = InetAddress.getByName(address(settings.self()));
-            var ownerIndexes =
+            var localAddress = InetAddress.getByName(clusterAddress(settings.self()));
+            var indexesWithAddress =
                     NetworkInterface.networkInterfaces()
                             .filter(device -> device.inetAddresses().anyMatch(localAddress::equals))
                             .map(NetworkInterface::getIndex)
                             .toList();
-            return BridgeView.findClusterLink(links, ownerIndexes);
+            return BridgeView.findClusterLink(links, indexesWithAddress);
         } catch (IOException e) {
             log.debug("Could not find the cluster network interface", e);
             return Optional.empty();
         }
     }
 
-    private String address(ServerName server) {
-        return settings.address().apply(server);
+    private String clusterAddress(ServerName server) {
+        return settings.addressLookup().apply(server);
     }
 
     @Override
     public Set<String> bridges() {
-        return view.bridges();
+        return cachedView.bridgeNames();
     }
 
     @Override
     public Uplink inspect(String bridge) {
-        return view.uplink(bridge);
+        return cachedView.uplink(bridge);
     }
 
     @Override
@@ -164,11 +164,11 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     private interface LinkTask<T> {
-        T run(BridgeView snapshot, LinkEditor editor) throws IOException;
+        T run(BridgeView freshView, LinkEditor editor) throws IOException;
     }
 
     private interface LinkChange {
-        void apply(BridgeView snapshot, LinkEditor editor) throws IOException;
+        void apply(BridgeView freshView, LinkEditor editor) throws IOException;
     }
 
     /**
@@ -179,7 +179,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         return CompletableFuture.supplyAsync(
                 () -> {
                     try (var editor = LinkEditor.open(NETLINK_TIMEOUT)) {
-                        return task.run(readSnapshot(), editor);
+                        return task.run(readFreshView(), editor);
                     } catch (IOException e) {
                         throw new HypervisorException(
                                 "Could not reroute VM traffic: " + e.getMessage(), true);
@@ -188,14 +188,14 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                 executor);
     }
 
-    private BridgeView readSnapshot() throws IOException {
+    private BridgeView readFreshView() throws IOException {
         return buildView(LinkTable.read(NETLINK_TIMEOUT));
     }
 
     private CompletionStage<Void> submitChange(LinkChange change) {
         return submit(
-                        (snapshot, editor) -> {
-                            change.apply(snapshot, editor);
+                        (freshView, editor) -> {
+                            change.apply(freshView, editor);
                             return editor.changeCount();
                         })
                 .thenAccept(_ -> {});
@@ -207,8 +207,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
      */
     private CompletionStage<Void> submitAndAnnounce(LinkChange change) {
         return submit(
-                        (snapshot, editor) -> {
-                            change.apply(snapshot, editor);
+                        (freshView, editor) -> {
+                            change.apply(freshView, editor);
                             if (editor.changeCount() > 0) {
                                 announceGuests.run();
                             }
@@ -219,11 +219,11 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     @Override
     public CompletionStage<List<UplinkFailover>> existingFailovers() {
-        return submit((snapshot, editor) -> {
+        return submit((freshView, editor) -> {
             var failovers = new ArrayList<UplinkFailover>();
-            for (var link : snapshot.links()) {
+            for (var link : freshView.links()) {
                 if (link.kind().equals("vxlan")
-                        && link.name().startsWith(settings.names().prefix())) {
+                        && link.name().startsWith(settings.deviceNames().prefix())) {
                     var failover = parseFailover(link);
                     if (failover.isPresent()) {
                         failovers.add(failover.get());
@@ -250,19 +250,19 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     private static String alias(UplinkFailover failover) {
         return ALIAS_FORMAT.formatted(
-                failover.bridge(), failover.from(), failover.through(), failover.tunnelId());
+                failover.bridge(), failover.uplinkBorrower(), failover.uplinkLender(), failover.tunnelId());
     }
 
     @Override
-    public CompletionStage<Void> prepare(UplinkFailover failover) {
-        return submitChange((snapshot, editor) -> ensureFailoverBridge(snapshot, editor, failover));
+    public CompletionStage<Void> prepareReroute(UplinkFailover failover) {
+        return submitChange((freshView, editor) -> ensureFailoverBridge(freshView, editor, failover));
     }
 
     @Override
     public CompletionStage<Void> rerouteGuests(UplinkFailover failover) {
-        return submitAndAnnounce((snapshot, editor) -> {
-            int bridgeIndex = ensureFailoverBridge(snapshot, editor, failover);
-            for (var tap : snapshot.taps(failover.bridge())) {
+        return submitAndAnnounce((freshView, editor) -> {
+            int bridgeIndex = ensureFailoverBridge(freshView, editor, failover);
+            for (var tap : freshView.taps(failover.bridge())) {
                 editor.attach(tap.name(), bridgeIndex);
             }
         });
@@ -273,36 +273,36 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
      * index.
      */
     private int ensureFailoverBridge(
-            BridgeView snapshot, LinkEditor editor, UplinkFailover failover) throws IOException {
-        var bridge = requireEligibleBridge(snapshot, failover.bridge());
-        var failoverBridge = settings.names().failoverBridge(failover.bridge());
-        if (snapshot.link(failoverBridge).isEmpty()) {
-            editor.createBridge(failoverBridge, Taps.macAddress(failoverBridge), bridge.mtu());
-            editor.bringUp(failoverBridge);
+            BridgeView freshView, LinkEditor editor, UplinkFailover failover) throws IOException {
+        var bridge = requireFailoverCapableBridge(freshView, failover.bridge());
+        var failoverBridgeName = settings.deviceNames().failoverBridge(failover.bridge());
+        if (freshView.link(failoverBridgeName).isEmpty()) {
+            editor.createBridge(failoverBridgeName, Taps.portMacAddress(failoverBridgeName), bridge.mtu());
+            editor.bringUp(failoverBridgeName);
         }
-        int index =
-                snapshot.link(failoverBridge)
-                        .or(() -> findCreatedLink(failoverBridge))
+        int bridgeIndex =
+                freshView.link(failoverBridgeName)
+                        .or(() -> findCreatedLink(failoverBridgeName))
                         .map(Link::index)
                         .orElseThrow();
-        var tunnel = settings.names().borrowerTunnel(failover.bridge());
-        var existingTunnel = snapshot.link(tunnel);
+        var tunnelName = settings.deviceNames().uplinkBorrowerTunnel(failover.bridge());
+        var existingTunnel = freshView.link(tunnelName);
         if (existingTunnel.filter(link -> belongsTo(link, failover)).isEmpty()) {
             createTunnel(
                     editor,
                     existingTunnel,
-                    tunnel,
-                    index,
+                    tunnelName,
+                    bridgeIndex,
                     bridge.mtu(),
                     failover,
-                    failover.through());
+                    failover.uplinkLender());
         }
-        return index;
+        return bridgeIndex;
     }
 
     private Optional<Link> findCreatedLink(String name) {
         try {
-            return readSnapshot().link(name);
+            return readFreshView().link(name);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -310,16 +310,16 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     @Override
     public CompletionStage<Void> restoreGuestRoute(String bridge) {
-        return submitAndAnnounce((snapshot, editor) -> {
-            var failoverBridge = settings.names().failoverBridge(bridge);
-            var originalBridge = snapshot.link(bridge);
+        return submitAndAnnounce((freshView, editor) -> {
+            var failoverBridgeName = settings.deviceNames().failoverBridge(bridge);
+            var originalBridge = freshView.link(bridge);
             if (originalBridge.isPresent()) {
-                for (var tap : snapshot.taps(failoverBridge)) {
+                for (var tap : freshView.taps(failoverBridgeName)) {
                     editor.attach(tap.name(), originalBridge.get().index());
                 }
             }
-            for (var device : List.of(settings.names().borrowerTunnel(bridge), failoverBridge)) {
-                var link = snapshot.link(device);
+            for (var device : List.of(settings.deviceNames().uplinkBorrowerTunnel(bridge), failoverBridgeName)) {
+                var link = freshView.link(device);
                 if (link.isPresent()) {
                     editor.delete(link.get());
                 }
@@ -331,11 +331,11 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
      * Lets another server's guests use the local uplink, by adding a tunnel to the local bridge.
      */
     @Override
-    public CompletionStage<Void> lend(UplinkFailover failover) {
-        return submitChange((snapshot, editor) -> {
-            var bridge = requireEligibleBridge(snapshot, failover.bridge());
-            var tunnelName = settings.names().lenderTunnel(failover.bridge(), failover.from());
-            var existingTunnel = snapshot.link(tunnelName);
+    public CompletionStage<Void> lendUplink(UplinkFailover failover) {
+        return submitChange((freshView, editor) -> {
+            var bridge = requireFailoverCapableBridge(freshView, failover.bridge());
+            var tunnelName = settings.deviceNames().uplinkLenderTunnel(failover.bridge(), failover.uplinkBorrower());
+            var existingTunnel = freshView.link(tunnelName);
             if (existingTunnel
                     .filter(link ->
                             belongsTo(link, failover) && link.masterIndex() == bridge.index())
@@ -347,31 +347,31 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                         bridge.index(),
                         bridge.mtu(),
                         failover,
-                        failover.from());
+                        failover.uplinkBorrower());
             }
         });
     }
 
     @Override
-    public CompletionStage<Void> endLoan(UplinkFailover failover) {
-        return submitChange((snapshot, editor) -> {
+    public CompletionStage<Void> stopLendingUplink(UplinkFailover failover) {
+        return submitChange((freshView, editor) -> {
             var tunnel =
-                    snapshot.link(
-                            settings.names().lenderTunnel(failover.bridge(), failover.from()));
+                    freshView.link(
+                            settings.deviceNames().uplinkLenderTunnel(failover.bridge(), failover.uplinkBorrower()));
             if (tunnel.filter(link -> belongsTo(link, failover)).isPresent()) {
                 editor.delete(tunnel.get());
             }
         });
     }
 
-    private static Link requireEligibleBridge(BridgeView snapshot, String bridge) {
-        return snapshot.link(bridge)
+    private static Link requireFailoverCapableBridge(BridgeView freshView, String bridge) {
+        return freshView.link(bridge)
                 .filter(Link::isBridge)
-                .filter(_ -> snapshot.uplink(bridge).failoverBlocker().isEmpty())
+                .filter(_ -> freshView.uplink(bridge).failoverBlocker().isEmpty())
                 .orElseThrow(() ->
                         new HypervisorException(
                                 "Uplink failover is not possible: "
-                                        + snapshot.uplink(bridge)
+                                        + freshView.uplink(bridge)
                                                 .failoverBlocker()
                                                 .orElse("no bridge"),
                                 true));
@@ -396,11 +396,11 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
         }
         editor.createTunnel(
                 name,
-                Taps.macAddress(name),
+                Taps.portMacAddress(name),
                 mtu,
                 failover.tunnelId(),
-                InetAddress.getByName(address(settings.self())),
-                InetAddress.getByName(address(peer)),
+                InetAddress.getByName(clusterAddress(settings.self())),
+                InetAddress.getByName(clusterAddress(peer)),
                 settings.port());
         editor.attach(name, bridgeIndex);
         editor.forwardAllMulticast(name);

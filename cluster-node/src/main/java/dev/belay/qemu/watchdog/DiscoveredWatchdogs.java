@@ -69,10 +69,10 @@ public final class DiscoveredWatchdogs {
      * (generation number) of this server that started the VM (safety.md 9). This method does not
      * block, and does not resume paused processes.
      */
-    public void extend(Incarnation grantedIncarnation, long deadline) {
+    public void extendDeadline(Incarnation grantedIncarnation, long deadline) {
         if (grantedIncarnation.equals(incarnation)) {
             for (var watchdog : watchdogs) {
-                watchdog.extend(deadline);
+                watchdog.extendDeadline(deadline);
             }
         }
     }

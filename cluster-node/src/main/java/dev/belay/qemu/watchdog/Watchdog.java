@@ -148,7 +148,7 @@ public final class Watchdog {
      */
     public void wake(long deadline) {
         pendingWakeDeadline.accumulateAndGet(deadline, Math::max);
-        extend(deadline);
+        extendDeadline(deadline);
     }
 
     /**
@@ -221,13 +221,13 @@ public final class Watchdog {
                         "--kill-budget",
                         Long.toString(settings.killBudget().toMillis()),
                         "--log",
-                        files.log(role).toString()));
+                        files.logFile(role).toString()));
         if (settings.livenessPort() != 0) {
             command.add("--lifeline");
             command.add(resolveAddress(settings.nbdAddress()) + ":" + settings.livenessPort());
         }
-        if (files.grants(role).isConfined()) {
-            command.addAll(List.of("--confine", files.grants(role).file().toString()));
+        if (files.accessGrants(role).isConfined()) {
+            command.addAll(List.of("--confine", files.accessGrants(role).file().toString()));
         }
         if (role == Role.TPM) {
             command.addAll(List.of("--directory", files.tpmDirectory().toString()));
@@ -274,11 +274,11 @@ public final class Watchdog {
             command.add(
                     "GLIBC_TUNABLES=glibc.malloc.mmap_threshold=33554432:glibc.malloc.trim_threshold=67108864");
         }
-        if (role != Role.TPM && Files.exists(settings.seekLibrary())) {
+        if (role != Role.TPM && Files.exists(settings.lseekPreloadLibrary())) {
             command.add(
                     "LD_PRELOAD=%s %s"
                             .formatted(
-                                    settings.seekLibrary(),
+                                    settings.lseekPreloadLibrary(),
                                     System.getenv().getOrDefault("LD_PRELOAD", "")));
         }
         return command;
@@ -296,7 +296,7 @@ public final class Watchdog {
      * Extends the deadline without blocking, and never shortens it. A hung watchdog does not delay
      * other watchdogs, and receives the latest deadline once it responds again.
      */
-    public void extend(long deadline) {
+    public void extendDeadline(long deadline) {
         desiredDeadline.accumulateAndGet(deadline, Math::max);
         if (sending.compareAndSet(false, true)) {
             SEND_EXECUTOR.execute(this::sendPendingDeadlines);
@@ -308,7 +308,7 @@ public final class Watchdog {
      *
      * @return whether the watchdog will keep its child running until the deadline
      */
-    public boolean extendAndWait(long deadline) {
+    public boolean extendDeadlineAndWait(long deadline) {
         try {
             boolean accepted = sendCommand("extend " + deadline).equals(OK_REPLY);
             if (accepted) {
@@ -341,7 +341,7 @@ public final class Watchdog {
         }
         if (succeeded && hasUnsentDeadline()) {
             // A new deadline arrived after the loop ended but before the flag was cleared.
-            extend(desiredDeadline.get());
+            extendDeadline(desiredDeadline.get());
         }
     }
 

@@ -41,12 +41,12 @@ public record WatchdogStatus(long watchdogPid, long childPid, long childStartTic
         return !state.equals("running");
     }
 
-    public boolean isLeaseExpired() {
+    public boolean wasKilledAtLeaseExpiry() {
         return state.equals("expired");
     }
 
     public String exitDescription() {
-        if (isLeaseExpired()) {
+        if (wasKilledAtLeaseExpiry()) {
             return "killed by its watchdog because the lease expired";
         }
         if (state.equals("gone")) {

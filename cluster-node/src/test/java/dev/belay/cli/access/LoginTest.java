@@ -93,7 +93,7 @@ class LoginTest {
     }
 
     @Test
-    void invitedUserLogsInAndLaterCommandsUseSession() throws IOException {
+    void loginWithInvitationSavesSessionForSubsequentCommands() throws IOException {
         var invitation = invite("ada", "--role", "operator", "--vms", "web*");
         var address = node.uri().getAuthority();
 
@@ -131,7 +131,7 @@ class LoginTest {
     }
 
     @Test
-    void invalidInvitationIsNotReportedAsMissingName() throws Exception {
+    void invalidInvitationIsNotReportedAsMissingUserName() throws Exception {
         node.invite("ada");
 
         assertThat(logInWithInvitation(".").statusCode()).isEqualTo(401);

@@ -37,9 +37,9 @@ class ApiClientTest {
     /** The first TLS handshake of a newly started node can be slow on a busy server. */
     @Test
     void usesShortConnectTimeoutOnlyWithFallbackNodeAndPlainHttp() {
-        assertThat(ApiClient.connectTimeoutFor(true, false)).isEqualTo(Duration.ofSeconds(1));
-        assertThat(ApiClient.connectTimeoutFor(false, false)).isEqualTo(Duration.ofSeconds(5));
-        assertThat(ApiClient.connectTimeoutFor(true, true)).isEqualTo(Duration.ofSeconds(5));
+        assertThat(ApiClient.chooseConnectTimeout(true, false)).isEqualTo(Duration.ofSeconds(1));
+        assertThat(ApiClient.chooseConnectTimeout(false, false)).isEqualTo(Duration.ofSeconds(5));
+        assertThat(ApiClient.chooseConnectTimeout(true, true)).isEqualTo(Duration.ofSeconds(5));
     }
 
     @Test

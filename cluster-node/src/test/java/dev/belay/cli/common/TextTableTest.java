@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 class TextTableTest {
     @Test
-    void printsLargeNestedObjectWithOneFieldPerLine() throws JsonProcessingException {
+    void printsEachFieldOfLargeNestedObjectOnItsOwnLine() throws JsonProcessingException {
         var text = new StringWriter();
         try (var out = new PrintWriter(text)) {
             TextTable.printFields(

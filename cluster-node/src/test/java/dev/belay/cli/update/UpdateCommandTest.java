@@ -31,7 +31,7 @@ class UpdateCommandTest {
     private final StringWriter out = new StringWriter();
     private final StringWriter err = new StringWriter();
     private int restartCount;
-    private Optional<InstalledVersions> versions = Optional.empty();
+    private Optional<InstalledVersions> installedVersions = Optional.empty();
     private RequiredClusterVersion requiredVersion = RequiredClusterVersion.NONE;
     private List<String> unsupportedSettings = List.of();
     private Optional<Path> runningDirectory = Optional.empty();
@@ -45,7 +45,7 @@ class UpdateCommandTest {
     void refusesUpdateWhileAnotherNodeIsDown() {
         node.cluster.isAlphaReachable = false;
 
-        assertThat(update()).isEqualTo(1);
+        assertThat(runUpdate()).isEqualTo(1);
         assertThat(err.toString())
                 .contains("Nothing was changed", "alpha", "must be up", "server list");
         assertThat(restartCount).isZero();
@@ -53,7 +53,7 @@ class UpdateCommandTest {
 
     @Test
     void refusesRollbackWithoutPreviousVersion() {
-        assertThat(update("--back")).isEqualTo(1);
+        assertThat(runUpdate("--back")).isEqualTo(1);
         assertThat(err.toString()).contains("no previous version");
         assertThat(restartCount).isZero();
     }
@@ -67,7 +67,7 @@ class UpdateCommandTest {
         installTwoVersions(home);
         requiredVersion = new RequiredClusterVersion(3, "0.3.0");
 
-        assertThat(update("--back")).isEqualTo(1);
+        assertThat(runUpdate("--back")).isEqualTo(1);
         assertThat(err.toString())
                 .contains("roll back to 0.2.0", "acknowledged", "belay update --finish");
         assertThat(restartCount).isZero();
@@ -80,15 +80,15 @@ class UpdateCommandTest {
         }
         Files.writeString(home.resolve("run/0.2.0/speaks"), "2");
         Files.createSymbolicLink(home.resolve("previous"), Path.of("run/0.2.0"));
-        versions = Optional.of(new InstalledVersions(home));
+        installedVersions = Optional.of(new InstalledVersions(home));
     }
 
     @Test
-    void refusesRollbackWhenNewerSettingIsUsed(@TempDir Path home) throws IOException {
+    void refusesRollbackWhenPreviousReleaseDoesNotSupportSetting(@TempDir Path home) throws IOException {
         installTwoVersions(home);
         unsupportedSettings = List.of("belay.alerts.webhook");
 
-        assertThat(update("--back")).isEqualTo(1);
+        assertThat(runUpdate("--back")).isEqualTo(1);
         assertThat(err.toString()).contains("0.2.0", "belay.alerts.webhook");
         assertThat(restartCount).isZero();
         assertThat(home.resolve("current")).doesNotExist();
@@ -115,14 +115,14 @@ class UpdateCommandTest {
         installTwoVersions(home);
         runningDirectory = Optional.of(Path.of("0.2.0"));
 
-        assertThat(update("--back")).as(err.toString()).isZero();
+        assertThat(runUpdate("--back")).as(err.toString()).isZero();
         assertThat(err.toString()).contains("already", "0.2.0");
         assertThat(restartCount).isZero();
     }
 
     @Test
-    void detectsThatJarsOfRunningProcessWereReplaced(@TempDir Path target) throws IOException {
-        var jar = Files.createDirectory(target.toRealPath().resolve("lib")).resolve("belay.jar");
+    void detectsThatJarsOfRunningProcessWereReplaced(@TempDir Path installDirectory) throws IOException {
+        var jar = Files.createDirectory(installDirectory.toRealPath().resolve("lib")).resolve("belay.jar");
         Files.writeString(jar, "old");
         var process =
                 new ProcessBuilder("sh", "-c", "exec 3<\"$0\"; echo; read line", jar.toString())
@@ -130,12 +130,12 @@ class UpdateCommandTest {
         try {
             assertThat(process.getInputStream().read()).isEqualTo('\n');
             var procDirectory = Path.of("/proc/" + process.pid());
-            assertThat(SystemdNodeService.runsFrom(procDirectory, target)).isTrue();
+            assertThat(SystemdNodeService.runsFrom(procDirectory, installDirectory)).isTrue();
 
             Files.delete(jar);
             Files.writeString(jar, "new");
 
-            assertThat(SystemdNodeService.runsFrom(procDirectory, target)).isFalse();
+            assertThat(SystemdNodeService.runsFrom(procDirectory, installDirectory)).isFalse();
         } finally {
             process.destroyForcibly();
         }
@@ -167,9 +167,9 @@ class UpdateCommandTest {
 
     @Test
     void finishOptionFinalizesUpdate() {
-        assertThat(update("--finish")).isZero();
+        assertThat(runUpdate("--finish")).isZero();
         assertThat(out.toString()).contains("The update is final");
-        assertThat(update("--finish", "--back")).isEqualTo(2);
+        assertThat(runUpdate("--finish", "--back")).isEqualTo(2);
     }
 
     @ParameterizedTest
@@ -203,11 +203,11 @@ class UpdateCommandTest {
         return value.equals("null") ? value : '"' + value + '"';
     }
 
-    private int update(String... args) {
+    private int runUpdate(String... args) {
         var service =
                 new NodeService() {
                     @Override
-                    public boolean runsFrom(Path directory) {
+                    public boolean isRunningFrom(Path directory) {
                         return runningDirectory.filter(directory::endsWith).isPresent();
                     }
 
@@ -217,7 +217,7 @@ class UpdateCommandTest {
                     }
 
                     @Override
-                    public RequiredClusterVersion requiredVersion() {
+                    public RequiredClusterVersion requiredClusterVersion() {
                         return requiredVersion;
                     }
 
@@ -233,7 +233,7 @@ class UpdateCommandTest {
                                         Optional.of(node.uri().toString())
                                                 .filter(_ -> name.equals("BELAY_API")),
                                 service,
-                                versions));
+                                installedVersions));
         return commandLine.setOut(new PrintWriter(out)).setErr(new PrintWriter(err)).execute(args);
     }
 }

@@ -10,13 +10,13 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the summary line of a failover timeline. */
 class FailoverTimelineTest {
-    private static String render(String to, String totalMs) throws JsonProcessingException {
+    private static String render(String targetJson, String totalMsJson) throws JsonProcessingException {
         var failover =
                 """
                 [{"number": 1, "cause": "server alpha is lost", "from": "alpha", "to": %s,
                   "startedAt": "2026-11-01T12:00:00Z", "endedAt": null, "totalMs": %s, "steps": []}]
                 """
-                        .formatted(to, totalMs);
+                        .formatted(targetJson, totalMsJson);
         var text = new StringWriter();
         try (var out = new PrintWriter(text)) {
             FailoverTimeline.print(out, "web", new ObjectMapper().readTree(failover));

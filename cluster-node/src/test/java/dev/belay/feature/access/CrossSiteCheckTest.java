@@ -54,7 +54,7 @@ class CrossSiteCheckTest {
     @SuppressWarnings("NullAway.Init")
     private Path root;
 
-    private Optional<Problem> check(
+    private Optional<Problem> findProblem(
             Optional<SSLContext> tls, HttpMethod method, String host, String origin) {
         var request = HttpRequest.create("/api/v1/vms").withMethod(method);
         if (!host.isEmpty()) {
@@ -65,7 +65,7 @@ class CrossSiteCheckTest {
         }
         return new CrossSiteCheck(
                         new Endpoint("127.0.0.1", 7350, NO_TOKEN, tls), List.of(ALPHA), root)
-                .refusal(request);
+                .findProblem(request);
     }
 
     @ParameterizedTest
@@ -86,7 +86,7 @@ class CrossSiteCheckTest {
         "alpha.localhost, true"
     })
     void acceptsOnlyIpAddressesAndKnownHostNames(String host, boolean isAccepted) {
-        assertThat(check(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
+        assertThat(findProblem(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
                 .isEqualTo(isAccepted);
     }
 
@@ -103,21 +103,21 @@ class CrossSiteCheckTest {
         "example.net, false"
     })
     void acceptsHostNamesFromSystemFiles(String host, boolean isAccepted) throws IOException {
-        write("proc/sys/kernel/hostname", "kvm7\n");
-        write(
+        writeSystemFile("proc/sys/kernel/hostname", "kvm7\n");
+        writeSystemFile(
                 "etc/hosts",
                 """
                 127.0.0.1 localhost ads.example
                 127.0.1.1 kvm7.example.net kvm7  # the Debian default
                 10.0.0.11 vms.example.net alpha.cluster.example
                 """);
-        write("etc/resolv.conf", "nameserver 10.0.0.1\nsearch lan corp.example.\n");
+        writeSystemFile("etc/resolv.conf", "nameserver 10.0.0.1\nsearch lan corp.example.\n");
 
-        assertThat(check(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
+        assertThat(findProblem(Optional.empty(), HttpMethods.GET, host, "").isEmpty())
                 .isEqualTo(isAccepted);
     }
 
-    private void write(String file, String text) throws IOException {
+    private void writeSystemFile(String file, String text) throws IOException {
         Files.createDirectories(root.resolve(file).getParent());
         Files.writeString(root.resolve(file), text);
     }
@@ -126,8 +126,8 @@ class CrossSiteCheckTest {
     void tlsSkipsHostCheckButNotOriginCheck() throws Exception {
         var tls = Optional.of(SSLContext.getDefault());
 
-        assertThat(check(tls, HttpMethods.GET, "other.example.org", "")).isEmpty();
-        assertThat(check(tls, HttpMethods.POST, "alpha", "https://other.example")).isPresent();
+        assertThat(findProblem(tls, HttpMethods.GET, "other.example.org", "")).isEmpty();
+        assertThat(findProblem(tls, HttpMethods.POST, "alpha", "https://other.example")).isPresent();
     }
 
     @ParameterizedTest
@@ -145,11 +145,11 @@ class CrossSiteCheckTest {
     })
     void acceptsModifyingRequestsOnlyFromOwnOrigin(String origin, boolean isAccepted) {
         for (var method : List.of(HttpMethods.POST, HttpMethods.PUT, HttpMethods.DELETE)) {
-            assertThat(check(Optional.empty(), method, "alpha:7350", origin).isEmpty())
+            assertThat(findProblem(Optional.empty(), method, "alpha:7350", origin).isEmpty())
                     .as("%s", method)
                     .isEqualTo(isAccepted);
         }
-        assertThat(check(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
+        assertThat(findProblem(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
                 .as("a foreign page cannot read the response")
                 .isEmpty();
     }
@@ -185,21 +185,21 @@ class CrossSiteCheckTest {
     @Test
     void healthCheckWithForeignHostReturnsOnlyReadiness() throws IOException {
         try (var node = new TestNode()) {
-            var response = exchange(node, "GET /api/v1/health/ready", "Host: other.example", "");
+            var response = sendRawRequest(node, "GET /api/v1/health/ready", "Host: other.example", "");
 
             assertThat(response).contains(" 200 ").endsWith("{\"ready\":true}");
         }
     }
 
     private static String sendCreateRequest(TestNode node, String headers) throws IOException {
-        return exchange(
+        return sendRawRequest(
                 node,
                 "POST /api/v1/vms",
                 headers + "\r\nContent-Type: application/json",
-                TestNode.spec("web"));
+                TestNode.validVmSpec("web"));
     }
 
-    private static String exchange(TestNode node, String methodAndPath, String headers, String body)
+    private static String sendRawRequest(TestNode node, String methodAndPath, String headers, String body)
             throws IOException {
         try (var socket = new Socket(InetAddress.getLoopbackAddress(), node.port())) {
             var request =

@@ -11,7 +11,7 @@ class LoginThrottleTest {
     private long nowNanos = Duration.ofDays(1).toNanos();
     private final LoginThrottle throttle = new LoginThrottle(() -> nowNanos);
 
-    private void advance(Duration duration) {
+    private void advanceTime(Duration duration) {
         nowNanos += duration.toNanos();
     }
 
@@ -26,7 +26,7 @@ class LoginThrottleTest {
         }
         assertThat(throttle.beginAttempt("ada", ADDRESS)).hasValue(Duration.ofSeconds(10));
 
-        advance(Duration.ofSeconds(10));
+        advanceTime(Duration.ofSeconds(10));
         assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
         assertThat(tryBeginLogin("ada", ADDRESS)).isFalse();
     }
@@ -69,7 +69,7 @@ class LoginThrottleTest {
         assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
         assertThat(tryBeginLogin("ada", ADDRESS)).isTrue();
 
-        advance(Duration.ofHours(1));
+        advanceTime(Duration.ofHours(1));
         assertThat(tryBeginLogin("bob", ADDRESS)).isTrue();
         assertThat(tryBeginLogin("bob", ADDRESS)).isTrue();
     }

@@ -28,12 +28,12 @@ class PasswordHashTest {
 
     @Test
     void writesLegacyFormatBeforeClusterVersion4() {
-        assertThat(PasswordHash.create(PASSWORD, salt(), 3)).isEqualTo(LEGACY_HASH);
+        assertThat(PasswordHash.hashAndEncode(PASSWORD, salt(), 3)).isEqualTo(LEGACY_HASH);
     }
 
     @Test
-    void writesPhcFormatFromClusterVersion4() {
-        assertThat(PasswordHash.create(PASSWORD, salt(), 4))
+    void writesStandardArgon2FormatSinceClusterVersion4() {
+        assertThat(PasswordHash.hashAndEncode(PASSWORD, salt(), 4))
                 .isEqualTo("$argon2id$v=19$m=19456,t=2,p=1$" + LEGACY_HASH.replace("=", ""));
     }
 
@@ -58,7 +58,7 @@ class PasswordHashTest {
         "64,1,0,false",
         "4294967360,1,1,false"
     })
-    void rejectsCostOutsideLimits(long memoryKiB, int iterations, int lanes, boolean isAccepted) {
+    void acceptsOnlyCostWithinLimits(long memoryKiB, int iterations, int lanes, boolean isAccepted) {
         var text =
                 LIBARGON2_HASH.replace(
                         "m=64,t=3,p=2", "m=%s,t=%s,p=%s".formatted(memoryKiB, iterations, lanes));

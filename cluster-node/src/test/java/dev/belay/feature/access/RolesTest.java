@@ -66,7 +66,7 @@ class RolesTest {
         tokens.put(name, token);
         var request =
                 new AccessInput.IssueToken(
-                        name, permissions, Duration.ofHours(1), Secrets.secretHash(token));
+                        name, permissions, Duration.ofHours(1), Secrets.hashSecret(token));
         cluster.request(request, Caller.ROOT.auditEvent(request));
     }
 
@@ -94,7 +94,7 @@ class RolesTest {
                 .join();
     }
 
-    private int status(String method, String path, String tokenName) throws Exception {
+    private int responseStatus(String method, String path, String tokenName) throws Exception {
         var request =
                 HttpRequest.create("/api/v1" + path)
                         .withMethod(HttpMethods.lookup(method).orElseThrow());
@@ -136,7 +136,7 @@ class RolesTest {
                             minimumRole.equals("anybody")
                                     || (!tokenName.isEmpty()
                                             && rank(tokenName) >= rank(minimumRole));
-                    assertThat(status(method, uri, tokenName))
+                    assertThat(responseStatus(method, uri, tokenName))
                             .as("%s %s as '%s'", method, uri, tokenName)
                             .isEqualTo(isAllowed ? 400 : tokenName.isEmpty() ? 401 : 403);
                     requestCount++;
@@ -152,19 +152,19 @@ class RolesTest {
 
     @Test
     void scopedRoleCannotAccessOtherVmsOrModifyCluster() throws Exception {
-        assertThat(status("POST", "/vms/web1/start", SCOPED_OPERATOR)).isEqualTo(404);
-        assertThat(status("POST", "/vms/shop/start", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("GET", "/vms/shop", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("GET", "/vms/%73hop", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("POST", "/arm", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("PUT", "/images/a?url=invalid", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("POST", "/images/a/upload", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("POST", "/spread", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("POST", "/vms/web1/clone?as=web2", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("POST", "/vms/shop/revert?to=a", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("GET", "/vms/shop/load", SCOPED_OPERATOR)).isEqualTo(403);
-        assertThat(status("POST", "/arm", "operator")).isEqualTo(200);
-        assertThat(status("GET", "/overview", SCOPED_OPERATOR)).isEqualTo(200);
+        assertThat(responseStatus("POST", "/vms/web1/start", SCOPED_OPERATOR)).isEqualTo(404);
+        assertThat(responseStatus("POST", "/vms/shop/start", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("GET", "/vms/shop", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("GET", "/vms/%73hop", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/arm", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("PUT", "/images/a?url=invalid", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/images/a/upload", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/spread", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/vms/web1/clone?as=web2", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/vms/shop/revert?to=a", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("GET", "/vms/shop/load", SCOPED_OPERATOR)).isEqualTo(403);
+        assertThat(responseStatus("POST", "/arm", "operator")).isEqualTo(200);
+        assertThat(responseStatus("GET", "/overview", SCOPED_OPERATOR)).isEqualTo(200);
     }
 
     /**
@@ -172,15 +172,15 @@ class RolesTest {
      * instead of downloading.
      */
     @Test
-    void allowLocalParameterRequiresAdminRole() throws Exception {
+    void onlyAdminMayAllowDownloadFromLocalAddress() throws Exception {
         var path = "/images/a?url=http://images.invalid/a";
 
-        assertThat(status("PUT", path, "operator")).isEqualTo(409);
-        assertThat(status("PUT", path + "&allowLocal=true", "operator")).isEqualTo(403);
-        assertThat(status("PUT", path + "&allowLocal=true", "admin")).isEqualTo(409);
+        assertThat(responseStatus("PUT", path, "operator")).isEqualTo(409);
+        assertThat(responseStatus("PUT", path + "&allowLocal=true", "operator")).isEqualTo(403);
+        assertThat(responseStatus("PUT", path + "&allowLocal=true", "admin")).isEqualTo(409);
     }
 
-    private HttpRequest createRequest(String spec) {
+    private HttpRequest vmCreationRequest(String spec) {
         return HttpRequest.POST("/api/v1/vms").withEntity(ContentTypes.APPLICATION_JSON, spec);
     }
 
@@ -193,19 +193,19 @@ class RolesTest {
         var allowedSpec =
                 "{\"name\": \"web1\", \"memoryMiB\": 64, \"disks\": [{\"name\": \"root\", \"kind\": \"mirrored\", \"sizeMiB\": 64}]}";
 
-        var response = send(createRequest(TestNode.spec("shop")), SCOPED_OPERATOR, REMOTE_ADDRESS);
+        var response = send(vmCreationRequest(TestNode.validVmSpec("shop")), SCOPED_OPERATOR, REMOTE_ADDRESS);
         assertThat(response.status().intValue()).isEqualTo(403);
         assertThat(bodyJson(response).path("detail").asText())
                 .contains("'shop'", "operator of web*", "Nothing was changed");
         assertThat(
-                        send(createRequest(TestNode.spec("web1")), SCOPED_OPERATOR, REMOTE_ADDRESS)
+                        send(vmCreationRequest(TestNode.validVmSpec("web1")), SCOPED_OPERATOR, REMOTE_ADDRESS)
                                 .status()
                                 .intValue())
                 .as("the specification refers to a kernel file")
                 .isEqualTo(403);
         assertThat(cluster.vms()).isEmpty();
         assertThat(
-                        send(createRequest(allowedSpec), SCOPED_OPERATOR, REMOTE_ADDRESS)
+                        send(vmCreationRequest(allowedSpec), SCOPED_OPERATOR, REMOTE_ADDRESS)
                                 .status()
                                 .intValue())
                 .isEqualTo(201);
@@ -228,7 +228,7 @@ class RolesTest {
                 "{\"name\": \"web1\", \"memoryMiB\": %d, \"disks\": [{\"name\": \"root\", \"kind\": \"shared\", \"path\": \"/d.img\", \"format\": \"%s\"}], \"nics\": [{\"bridge\": \"%s\"}]}";
         assertThat(
                         send(
-                                        createRequest(specTemplate.formatted(64, "raw", "br0")),
+                                        vmCreationRequest(specTemplate.formatted(64, "raw", "br0")),
                                         "admin",
                                         REMOTE_ADDRESS)
                                 .status()
@@ -246,11 +246,11 @@ class RolesTest {
     @Test
     void rejectsChangesWhileAccountsAreLoading() throws Exception {
         cluster.accountsLoaded = false;
-        assertThat(status("GET", "/vms", "viewer")).isEqualTo(200);
+        assertThat(responseStatus("GET", "/vms", "viewer")).isEqualTo(200);
 
         cluster.accountsOverride = Optional.of(new Accounts(1, List.of(), List.of()));
-        assertThat(status("GET", "/vms", "viewer")).isEqualTo(503);
-        assertThat(status("GET", "/vms", "")).isEqualTo(401);
+        assertThat(responseStatus("GET", "/vms", "viewer")).isEqualTo(503);
+        assertThat(responseStatus("GET", "/vms", "")).isEqualTo(401);
 
         cluster.accountsOverride = Optional.of(Accounts.EMPTY);
         var readRequest = HttpRequest.GET("/api/v1/vms");
@@ -274,7 +274,7 @@ class RolesTest {
 
     @Test
     void scopedOperatorCanLogOut() throws Exception {
-        assertThat(status("DELETE", "/session", SCOPED_OPERATOR)).isEqualTo(200);
+        assertThat(responseStatus("DELETE", "/session", SCOPED_OPERATOR)).isEqualTo(200);
     }
 
     @Test
@@ -293,7 +293,7 @@ class RolesTest {
     void responsesIncludeOnlyAccessibleVms() throws Exception {
         for (var name : List.of("web1", "shop")) {
             assertThat(
-                            send(createRequest(TestNode.spec(name)), "admin", REMOTE_ADDRESS)
+                            send(vmCreationRequest(TestNode.validVmSpec(name)), "admin", REMOTE_ADDRESS)
                                     .status()
                                     .intValue())
                     .isEqualTo(201);
@@ -322,13 +322,13 @@ class RolesTest {
                  "disks": [{"name": "root", "kind": "mirrored", "sizeMiB": 8}],
                  "nics": [{"bridge": "br0", "address": "192.0.2.7", "mac": "52:54:00:00:00:0%d"}]}
                 """;
-        send(createRequest(spec.formatted("shop", 1)), "admin", REMOTE_ADDRESS);
-        send(createRequest(spec.formatted("web1", 2)), "admin", REMOTE_ADDRESS);
+        send(vmCreationRequest(spec.formatted("shop", 1)), "admin", REMOTE_ADDRESS);
+        send(vmCreationRequest(spec.formatted("web1", 2)), "admin", REMOTE_ADDRESS);
 
         assertThat(
                         bodyText(
                                 send(
-                                        createRequest(spec.formatted("web2", 1)),
+                                        vmCreationRequest(spec.formatted("web2", 1)),
                                         SCOPED_OPERATOR,
                                         REMOTE_ADDRESS)))
                 .contains("cannot access", "52:54:00:00:00:01")
@@ -336,7 +336,7 @@ class RolesTest {
         assertThat(
                         bodyText(
                                 send(
-                                        createRequest(spec.formatted("web2", 3)),
+                                        vmCreationRequest(spec.formatted("web2", 3)),
                                         SCOPED_OPERATOR,
                                         REMOTE_ADDRESS)))
                 .contains("cannot access", "VM 'web1'", "address 192.0.2.7")
@@ -366,7 +366,7 @@ class RolesTest {
 
     @Test
     void auditLogRecordsPrincipalAndClientAddress() throws Exception {
-        send(createRequest(TestNode.spec("web1")), "operator", REMOTE_ADDRESS);
+        send(vmCreationRequest(TestNode.validVmSpec("web1")), "operator", REMOTE_ADDRESS);
 
         assertThat(cluster.auditEntries)
                 .isNotEmpty()
@@ -384,13 +384,13 @@ class RolesTest {
 
     @Test
     void unknownRouteIsNotReportedAsForbidden() throws Exception {
-        assertThat(status("GET", "/vm", "viewer")).isEqualTo(404);
-        assertThat(status("DELETE", "/vms", "viewer")).isEqualTo(405);
+        assertThat(responseStatus("GET", "/vm", "viewer")).isEqualTo(404);
+        assertThat(responseStatus("DELETE", "/vms", "viewer")).isEqualTo(405);
     }
 
     /** Local callers need no credentials until the first account exists. */
     @Test
-    void localCallersMustAuthenticateOnceAccountsExist() throws Exception {
+    void localCallersNeedCredentialsWhenAccountsExist() throws Exception {
         var listRequest = HttpRequest.GET("/api/v1/vms");
 
         var response = send(listRequest, "", "127.0.0.1");

@@ -47,7 +47,7 @@ class TokenSessionsTest {
 
     TokenSessionsTest(@TempDir Path directory) throws IOException {
         this.directory = directory;
-        cluster.version = 4;
+        cluster.clusterVersion = 4;
         authenticator = authenticatorFor(TOKEN);
         alpha = startNode("alpha", cluster);
         beta = startNode("beta", cluster);
@@ -93,7 +93,7 @@ class TokenSessionsTest {
         return call(alpha, HttpRequest.DELETE(SESSION_PATH), "Cookie", cookie).status().intValue();
     }
 
-    private int status(TokenSessions node, String cookie) throws Exception {
+    private int sessionHttpStatus(TokenSessions node, String cookie) throws Exception {
         return call(node, HttpRequest.GET(SESSION_PATH), "Cookie", cookie).status().intValue();
     }
 
@@ -106,12 +106,12 @@ class TokenSessionsTest {
         assertThat(body.getData().utf8String()).contains("2026-11-01T20:00:00Z");
 
         now = Instant.parse("2026-11-01T19:59:59Z");
-        assertThat(status(startNode("alpha", cluster), cookie)).isEqualTo(200);
+        assertThat(sessionHttpStatus(startNode("alpha", cluster), cookie)).isEqualTo(200);
 
         now = Instant.parse("2026-11-01T20:00:00Z");
-        assertThat(status(alpha, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
         cluster.accountsLoaded = false;
-        assertThat(status(alpha, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
     }
 
     @Test
@@ -119,7 +119,7 @@ class TokenSessionsTest {
         var cookie = logIn();
         now = Instant.parse("2026-11-01T06:00:00Z");
 
-        assertThat(status(beta, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
     }
 
     @Test
@@ -129,9 +129,9 @@ class TokenSessionsTest {
 
         assertThat(logOut(cookie)).isEqualTo(200);
 
-        assertThat(status(alpha, cookie)).isEqualTo(401);
-        assertThat(status(beta, cookie)).isEqualTo(401);
-        assertThat(status(alpha, otherCookie)).isEqualTo(200);
+        assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(alpha, otherCookie)).isEqualTo(200);
         assertThat(cluster.accounts().requiresAuthentication()).isFalse();
     }
 
@@ -141,23 +141,23 @@ class TokenSessionsTest {
         logOut(cookie);
         beta.sync();
 
-        assertThat(status(startNode("alpha", new FakeCluster()), cookie)).isEqualTo(401);
-        assertThat(status(startNode("beta", new FakeCluster()), cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(startNode("alpha", new FakeCluster()), cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(startNode("beta", new FakeCluster()), cookie)).isEqualTo(401);
     }
 
     @Test
-    void logoutDuringUpdateIsReplicatedOnceUpdateIsFinal() throws Exception {
-        cluster.version = 3;
+    void replicatesLogoutOnlyAtClusterVersion4OrLater() throws Exception {
+        cluster.clusterVersion = 3;
         var cookie = logIn();
         assertThat(logOut(cookie)).isEqualTo(200);
         alpha.sync();
-        assertThat(status(alpha, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
         assertThat(cluster.state(Singletons.REVOKED_SESSIONS).sessions()).isEmpty();
 
-        cluster.version = 4;
+        cluster.clusterVersion = 4;
         startNode("alpha", cluster).sync();
 
-        assertThat(status(beta, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
     }
 
     @Test
@@ -165,12 +165,12 @@ class TokenSessionsTest {
         var cookie = logIn();
         var blockingDirectory = Files.createDirectory(directory.resolve("alpha"));
         assertThat(logOut(cookie)).isEqualTo(503);
-        assertThat(status(alpha, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(alpha, cookie)).isEqualTo(401);
 
         Files.delete(blockingDirectory);
         alpha.sync();
 
-        assertThat(status(beta, cookie)).isEqualTo(401);
+        assertThat(sessionHttpStatus(beta, cookie)).isEqualTo(401);
     }
 
     @Test

@@ -70,7 +70,7 @@ class AlertMailTest {
     }
 
     @Test
-    void duplicateReusesMessageIdAndResolutionRefersToIt() throws Exception {
+    void duplicateAlertKeepsMessageIdAndResolutionJoinsSameThread() throws Exception {
         try (var server = new FakeMailServer(Optional.empty())) {
             var account = account(server.port(), Tls.OFF, "ops@example.org");
             var alert = alert(false, "Server alpha is lost", "No heartbeat.");
@@ -84,9 +84,9 @@ class AlertMailTest {
             mailer(account)
                     .send(alert(true, "Server alpha is lost", "No heartbeat."), "ops@example.org");
 
-            var original = server.mails.take();
-            var duplicate = server.mails.take();
-            var resolution = server.mails.take();
+            var original = server.receivedMails.take();
+            var duplicate = server.receivedMails.take();
+            var resolution = server.receivedMails.take();
             assertThat(original.header("Message-ID"))
                     .matches("<\\S+@example.org>")
                     .isEqualTo(duplicate.header("Message-ID"))
@@ -110,7 +110,7 @@ class AlertMailTest {
                                     "Zur Übung\r\n.\r\nQUIT\u001b[2J"),
                             "ops@example.org");
 
-            var mail = server.mails.take();
+            var mail = server.receivedMails.take();
             assertThat(mail.recipients()).containsExactly("ops@example.org");
             assertThat(mail.header("Bcc")).isEmpty();
             assertThat(
@@ -145,15 +145,15 @@ class AlertMailTest {
             assertThat(
                             new AlertTransports("", Webhook.NONE, Optional.of(mailer(account)))
                                     .destinations().stream()
-                                            .map(transport ->
-                                                    transport.test(alert(false, "Lost", ""))))
+                                            .map(destination ->
+                                                    destination.sendTest(alert(false, "Lost", ""))))
                     .satisfiesExactly(
                             refusedDelivery ->
                                     assertThat(refusedDelivery.error())
                                             .startsWith("no-more@example.org: ")
                                             .contains("550 5.1.1 nobody here has that name"),
                             successfulDelivery -> assertThat(successfulDelivery.error()).isEmpty());
-            assertThat(server.mails.take().recipients()).containsExactly("ops@example.org");
+            assertThat(server.receivedMails.take().recipients()).containsExactly("ops@example.org");
         }
     }
 
@@ -174,7 +174,7 @@ class AlertMailTest {
             var alert = alert(false, "Lost", "");
 
             assertThat(mailer(account).send(alert, "ops@example.org").error()).contains("certif");
-            assertThat(server.mails).isEmpty();
+            assertThat(server.receivedMails).isEmpty();
 
             var clientContext = sslContext(false);
             assertThat(
@@ -187,7 +187,7 @@ class AlertMailTest {
                                     .send(alert, "ops@example.org")
                                     .error())
                     .isEmpty();
-            var mail = server.mails.take();
+            var mail = server.receivedMails.take();
             assertThat(mail.isEncrypted()).isTrue();
             assertThat(
                             new String(
@@ -273,7 +273,7 @@ class AlertMailTest {
             service.tasks().forEach(PeriodicTask::start);
             try {
                 await().atMost(TIMEOUT).until(() -> Files.exists(commandOutput));
-                assertThat(service.undeliveredIds()).contains("server/beta");
+                assertThat(service.undeliveredConcernIds()).contains("server/beta");
             } finally {
                 service.tasks().forEach(PeriodicTask::close);
             }

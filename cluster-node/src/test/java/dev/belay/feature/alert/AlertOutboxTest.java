@@ -15,14 +15,14 @@ import org.junit.jupiter.api.Test;
 
 class AlertOutboxTest {
     private final List<String> sentTitles = new ArrayList<>();
-    private Predicate<Alert> isAccepted = _ -> false;
+    private Predicate<Alert> transportAccepts = _ -> false;
     private long nowNanos;
     private final AlertOutbox outbox =
             new AlertOutbox(
                     new AlertTransports.Destination(
                             "mail",
                             alert ->
-                                    isAccepted.test(alert) && sentTitles.add(alert.title())
+                                    transportAccepts.test(alert) && sentTitles.add(alert.title())
                                             ? DeliveryResult.sent("mail")
                                             : DeliveryResult.failed("mail", "421 busy")),
                     () -> alert(Transition.OPENED, "probe"),
@@ -36,7 +36,7 @@ class AlertOutboxTest {
     private void advanceMinutes(int count) {
         for (int minute = 0; minute < count; minute++) {
             nowNanos += Duration.ofMinutes(1).toNanos();
-            outbox.sendDue();
+            outbox.sendDueMessages();
         }
     }
 
@@ -47,7 +47,7 @@ class AlertOutboxTest {
         assertThat(outbox.lastFailure()).contains(DeliveryResult.failed("mail", "421 busy"));
         outbox.add(alert(Transition.RESOLVED, "a"));
         outbox.suppressOutdated(Set.of(), _ -> false);
-        isAccepted = _ -> true;
+        transportAccepts = _ -> true;
         advanceMinutes(1);
         assertThat(sentTitles).containsExactly("a", "Resolved: a");
         assertThat(outbox.lastFailure()).isEmpty();
@@ -59,24 +59,24 @@ class AlertOutboxTest {
                 .forEach(id -> outbox.add(alert(Transition.OPENED, id)));
         outbox.add(alert(Transition.RESOLVED, "recurring"));
         outbox.suppressOutdated(Set.of("refused", "b", "recurring"), _ -> false);
-        isAccepted = alert -> !alert.title().equals("refused");
+        transportAccepts = alert -> !alert.title().equals("refused");
         advanceMinutes(5);
         assertThat(sentTitles).containsExactly("b");
-        assertThat(outbox.pendingIds()).containsExactly("refused");
+        assertThat(outbox.pendingConcernIds()).containsExactly("refused");
     }
 
     @Test
     void probesTransportAfterTestAlertFails() {
-        outbox.test(alert(Transition.OPENED, "test"));
+        outbox.sendTestAlert(alert(Transition.OPENED, "test"));
         assertThat(outbox.lastFailure()).isPresent();
-        isAccepted = _ -> true;
+        transportAccepts = _ -> true;
         advanceMinutes(5);
         assertThat(sentTitles).containsExactly("probe");
     }
 
     @Test
-    void holdsResolutionWhileProblemRecursAndDropsItOnNewAlert() {
-        isAccepted = _ -> true;
+    void delaysResolvedAlertWhileProblemRecursAndDropsAlertOnReopen() {
+        transportAccepts = _ -> true;
         outbox.add(alert(Transition.RESOLVED, "brief"));
         outbox.add(alert(Transition.RESOLVED, "lasting"));
         outbox.suppressOutdated(Set.of("brief", "lasting"), _ -> false);
@@ -96,7 +96,7 @@ class AlertOutboxTest {
         outbox.add(alert(Transition.RESOLVED, "web"));
         outbox.suppressOutdated(Set.of("web"), _ -> true);
         outbox.add(alert(Transition.OPENED, "web"));
-        isAccepted = _ -> true;
+        transportAccepts = _ -> true;
         advanceMinutes(1);
         assertThat(sentTitles).containsExactly("Resolved: web", "web");
     }

@@ -42,25 +42,25 @@ final class FakeMailServer implements AutoCloseable {
         }
     }
 
-    final BlockingQueue<Mail> mails = new LinkedBlockingQueue<>();
-    private final ServerSocket socket;
-    private final Optional<SSLContext> tls;
+    final BlockingQueue<Mail> receivedMails = new LinkedBlockingQueue<>();
+    private final ServerSocket serverSocket;
+    private final Optional<SSLContext> tlsContext;
 
-    /** Starts the server, which offers STARTTLS if {@code tls} is present. */
-    FakeMailServer(Optional<SSLContext> tls) throws IOException {
-        this.socket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
-        this.tls = tls;
-        Thread.ofVirtual().start(this::accept);
+    /** Starts the server, which offers STARTTLS if {@code tlsContext} is present. */
+    FakeMailServer(Optional<SSLContext> tlsContext) throws IOException {
+        this.serverSocket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
+        this.tlsContext = tlsContext;
+        Thread.ofVirtual().start(this::acceptConnections);
     }
 
     int port() {
-        return socket.getLocalPort();
+        return serverSocket.getLocalPort();
     }
 
-    private void accept() {
-        while (!socket.isClosed()) {
+    private void acceptConnections() {
+        while (!serverSocket.isClosed()) {
             try {
-                var client = socket.accept();
+                var client = serverSocket.accept();
                 Thread.ofVirtual().start(() -> serve(client));
             } catch (IOException _) {
                 // The server socket was closed.
@@ -93,7 +93,7 @@ final class FakeMailServer implements AutoCloseable {
                     sendLine(client, "250-mail.example.org");
                     sendLine(
                             client,
-                            tls.isPresent() && !isEncrypted ? "250 STARTTLS" : "250 AUTH PLAIN");
+                            tlsContext.isPresent() && !isEncrypted ? "250 STARTTLS" : "250 AUTH PLAIN");
                 }
                 case "STARTTLS" -> {
                     sendLine(client, "220 go ahead");
@@ -120,7 +120,7 @@ final class FakeMailServer implements AutoCloseable {
                             dataLine = reader.readLine()) {
                         lines.add(dataLine);
                     }
-                    mails.add(new Mail(isEncrypted, credentials, List.copyOf(recipients), lines));
+                    receivedMails.add(new Mail(isEncrypted, credentials, List.copyOf(recipients), lines));
                     sendLine(client, "250 2.0.0 queued as 4711");
                 }
                 default -> sendLine(client, "250 ok");
@@ -131,7 +131,7 @@ final class FakeMailServer implements AutoCloseable {
     private Socket upgradeToTls(Socket client) throws IOException {
         var tlsSocket =
                 (SSLSocket)
-                        tls.orElseThrow()
+                        tlsContext.orElseThrow()
                                 .getSocketFactory()
                                 .createSocket(client, null, client.getPort(), true);
         tlsSocket.setUseClientMode(false);
@@ -140,6 +140,6 @@ final class FakeMailServer implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        socket.close();
+        serverSocket.close();
     }
 }

@@ -29,24 +29,24 @@ class HeartbeatChannelTest {
                 });
         server.start();
         try {
-            var heartbeat =
+            var channel =
                     new HeartbeatChannel(
                             "heartbeat",
                             () ->
-                                    WebhookClient.Payload.get(
+                                    WebhookClient.Payload.httpGet(
                                             "http://127.0.0.1:%d/ping"
                                                     .formatted(server.getAddress().getPort())),
                             isLeader::get,
                             Duration.ZERO);
-            heartbeat.sendDue();
+            channel.sendDueMessages();
             assertThat(requestCount).as("requests from a node that is not the leader").hasValue(0);
             isLeader.set(true);
-            assertThat(heartbeat.isUntried()).isTrue();
-            heartbeat.sendDue();
-            assertThat(heartbeat.isUntried()).isFalse();
-            assertThat(heartbeat.lastFailure().orElseThrow().error()).contains("500");
-            heartbeat.sendDue();
-            assertThat(heartbeat.lastFailure()).isEmpty();
+            assertThat(channel.isFirstAttemptPending()).isTrue();
+            channel.sendDueMessages();
+            assertThat(channel.isFirstAttemptPending()).isFalse();
+            assertThat(channel.lastFailure().orElseThrow().error()).contains("500");
+            channel.sendDueMessages();
+            assertThat(channel.lastFailure()).isEmpty();
             assertThat(requestCount).hasValue(2);
         } finally {
             server.stop(0);

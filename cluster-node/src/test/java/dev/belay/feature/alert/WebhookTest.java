@@ -30,28 +30,28 @@ class WebhookTest {
                     Instant.EPOCH);
 
     /** Formats the request body without sending it. */
-    private static JsonNode body(String url) throws IOException {
+    private static JsonNode payloadBodyFor(String url) throws IOException {
         return new ObjectMapper().readTree(new Webhook(url, "auto").alertPayload(ALERT).body());
     }
 
     @Test
     void payloadMatchesFormatAndSizeLimitOfEachService() throws IOException {
-        assertThat(body("https://chat.example.org/discord.com/1").fieldNames())
+        assertThat(payloadBodyFor("https://chat.example.org/discord.com/1").fieldNames())
                 .toIterable()
                 .contains("text", "over", "begun", "concern");
-        assertThat(body("https://hooks.slack.com/services/T/B/x").path("text").asText())
+        assertThat(payloadBodyFor("https://hooks.slack.com/services/T/B/x").path("text").asText())
                 .contains("&lt;!channel&gt;");
-        assertThat(body("https://discord.com/api/webhooks/1/x/slack").has("text")).isTrue();
-        var discord = body("https://discord.com/api/webhooks/1/x?wait=true");
+        assertThat(payloadBodyFor("https://discord.com/api/webhooks/1/x/slack").has("text")).isTrue();
+        var discord = payloadBodyFor("https://discord.com/api/webhooks/1/x?wait=true");
         assertThat(discord.path("content").asText())
                 .startsWith("web is down")
                 .hasSizeLessThan(2000)
                 .doesNotContain("](");
         assertThat(discord.at("/allowed_mentions/parse")).hasToString("[]");
-        var google = body("https://chat.googleapis.com/v1/spaces/A/messages?key=k");
+        var google = payloadBodyFor("https://chat.googleapis.com/v1/spaces/A/messages?key=k");
         assertThat(google.fieldNames()).toIterable().containsExactly("text");
         assertThat(google.toString()).doesNotContain("<users");
-        var teams = body("https://prod-1.westeurope.logic.azure.com:443/workflows/1");
+        var teams = payloadBodyFor("https://prod-1.westeurope.logic.azure.com:443/workflows/1");
         assertThat(teams.at("/attachments/0/content/type").asText()).isEqualTo("AdaptiveCard");
         assertThat(teams.at("/attachments/0/content/body/0/text").asText())
                 .isEqualTo("web is down");
@@ -61,9 +61,9 @@ class WebhookTest {
     }
 
     @Test
-    void reportsStatusDownToUptimeKumaWhileAlertIsOpen() {
+    void uptimeKumaStatusIsDownWhileAlertIsOpen() {
         var kuma = new Webhook("http://kuma:3001/api/push/Ab1?status=up&msg=OK&ping=", "auto");
-        assertThat(kuma.isMonitor()).isTrue();
+        assertThat(kuma.expectsPeriodicStatus()).isTrue();
         assertThat(kuma.statusPayload(List.of(ALERT)).url())
                 .endsWith("/Ab1?status=down&msg=web+is+down");
         assertThat(kuma.statusPayload(List.of()).url()).endsWith("/Ab1?status=up&msg=OK");

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 class BackupCatalogTest {
     private static final VmName WEB = new VmName("web");
 
-    private static ServerQueryHandler.BackupsListed snapshot(String directory) {
+    private static ServerQueryHandler.BackupsListed listingWithSnapshot(String directory) {
         return new ServerQueryHandler.BackupsListed(
                 List.of(
                         new ListedBackup(
@@ -47,9 +47,9 @@ class BackupCatalogTest {
                                 owner,
                                 Map.of(
                                         FakeCluster.ALPHA,
-                                        snapshot("/s/web-1"),
+                                        listingWithSnapshot("/s/web-1"),
                                         FakeCluster.BETA,
-                                        snapshot("/s/web-2")));
+                                        listingWithSnapshot("/s/web-2")));
 
         assertThatThrownBy(() -> BackupCatalog.select(WEB, backups, "pre"))
                 .hasMessageContaining("has 2 snapshots");

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.backup.BackupPlan;
 import dev.belay.decision.backup.BackupPlan.BackupAttempt;
 import dev.belay.decision.backup.BackupPlan.DailySchedule;
@@ -17,7 +17,7 @@ import dev.belay.http.FakeCluster;
 import dev.belay.job.ProgressChannel;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.server.GuestStreams;
+import dev.belay.server.RemoteStreams;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -40,8 +40,8 @@ import org.junit.jupiter.api.Timeout;
 class DailyBackupsTest {
     private static final ActorTestKit TEST_KIT = ActorTestKit.create();
     private static final VmName WEB = new VmName("web");
-    private static final RequestAudited AUDIT_ENTRY =
-            new RequestAudited(FakeCluster.START, "root", "", "", "");
+    private static final AuditRecord AUDIT_ENTRY =
+            new AuditRecord(FakeCluster.START_TIME, "root", "", "", "");
     private static final String SUCCESS_OUTPUT =
             "{\"done\":true,\"server\":\"alpha\",\"folder\":\"/backup/web-1\"}\n";
 
@@ -56,11 +56,11 @@ class DailyBackupsTest {
         var schedule = new DailySchedule("/backup/", 7, 3, 0, "UTC");
         assertThat(
                         cluster.request(
-                                Singletons.BACKUPS,
+                                Singletons.BACKUP_PLANS,
                                 new PlanBackups(WEB, Optional.of(schedule)),
                                 Optional.empty()))
                 .isCompleted();
-        cluster.guestOutput = Optional.of(SUCCESS_OUTPUT);
+        cluster.streamOutput = Optional.of(SUCCESS_OUTPUT);
     }
 
     @AfterAll
@@ -79,70 +79,70 @@ class DailyBackupsTest {
     }
 
     private BackupPlan webPlan() {
-        return cluster.state(Singletons.BACKUPS).find(WEB).orElseThrow();
+        return cluster.state(Singletons.BACKUP_PLANS).find(WEB).orElseThrow();
     }
 
-    private List<Concern> concerns() {
+    private List<Concern> backupProblems() {
         return HealthSummary.of(ClusterObserver.observe(cluster)).concerns().stream()
-                .filter(concern -> concern.kind() == Concern.Kind.BACKUP)
+                .filter(problem -> problem.kind() == Concern.Kind.BACKUP)
                 .toList();
     }
 
     @Test
-    void backupRunsOnlyOnLeaderAndOnlyOnceDespiteStaleState() throws InterruptedException {
+    void onlyLeaderRunsBackupAndNeverRepeatsIt() throws InterruptedException {
         scheduler(false, now).poll();
-        assertThat(cluster.lastBackup).isEmpty();
+        assertThat(cluster.lastBackupParameters).isEmpty();
 
-        cluster.backupPlansOverride = Optional.of(cluster.state(Singletons.BACKUPS));
+        cluster.backupPlansOverride = Optional.of(cluster.state(Singletons.BACKUP_PLANS));
         var leader = scheduler(true, now);
         leader.poll();
-        assertThat(cluster.lastBackup.orElseThrow().directory())
+        assertThat(cluster.lastBackupParameters.orElseThrow().directory())
                 .matches("/backup/web-\\d{8}-\\d{6}");
-        assertThat(cluster.lastBackup.orElseThrow().keep()).isEqualTo(7);
-        cluster.lastBackup = Optional.empty();
+        assertThat(cluster.lastBackupParameters.orElseThrow().keepCount()).isEqualTo(7);
+        cluster.lastBackupParameters = Optional.empty();
         leader.poll();
         cluster.backupPlansOverride = Optional.empty();
         leader.poll();
         scheduler(true, now).poll();
 
-        assertThat(cluster.lastBackup).isEmpty();
+        assertThat(cluster.lastBackupParameters).isEmpty();
         assertThat(webPlan().lastSuccess().flatMap(BackupAttempt::directory))
                 .contains("/backup/web-1");
     }
 
     @Test
     void reportsFailureUntilNextBackupSucceeds() throws InterruptedException {
-        cluster.guestOutput =
+        cluster.streamOutput =
                 Optional.of("{\"done\":false,\"error\":\"No space left on device\"}\n");
         scheduler(true, now).poll();
-        assertThat(concerns())
+        assertThat(backupProblems())
                 .singleElement()
-                .satisfies(concern -> {
-                    assertThat(concern.needsAttention()).isTrue();
-                    assertThat(concern.title()).contains("web", "failed");
-                    assertThat(concern.explanation()).startsWith("No space left on device.");
+                .satisfies(problem -> {
+                    assertThat(problem.needsAttention()).isTrue();
+                    assertThat(problem.title()).contains("web", "failed");
+                    assertThat(problem.explanation()).startsWith("No space left on device.");
                 });
 
-        cluster.guestOutput = Optional.of(SUCCESS_OUTPUT);
+        cluster.streamOutput = Optional.of(SUCCESS_OUTPUT);
         scheduler(true, now.plus(Duration.ofMinutes(5))).poll();
 
-        assertThat(concerns()).isEmpty();
+        assertThat(backupProblems()).isEmpty();
     }
 
     @Test
     void stoppedVmIsSkippedAndReportedOverdue() throws InterruptedException {
         scheduler(true, now.minus(Duration.ofDays(2))).poll();
         assertThat(cluster.request(WEB, new VmInput.Stop(true), AUDIT_ENTRY)).isCompleted();
-        cluster.lastBackup = Optional.empty();
+        cluster.lastBackupParameters = Optional.empty();
 
         scheduler(true, now).poll();
 
-        assertThat(cluster.lastBackup).isEmpty();
-        assertThat(concerns())
+        assertThat(cluster.lastBackupParameters).isEmpty();
+        assertThat(backupProblems())
                 .singleElement()
-                .satisfies(concern -> {
-                    assertThat(concern.title()).contains("web", "overdue");
-                    assertThat(concern.explanation()).contains("not running");
+                .satisfies(problem -> {
+                    assertThat(problem.title()).contains("web", "overdue");
+                    assertThat(problem.explanation()).contains("not running");
                 });
     }
 
@@ -152,7 +152,7 @@ class DailyBackupsTest {
     private Optional<BackupAttempt> monitorStalledBackup(
             Instant startedAt, BooleanSupplier shouldContinue) throws InterruptedException {
         var idleStreams =
-                new GuestStreams(
+                new RemoteStreams(
                         Source.never(),
                         Sink.<ByteString>onComplete(_ -> streamClosed.complete(null)));
         var attempt =

@@ -20,21 +20,21 @@ class SnapshotRecorderTest {
 
     @Test
     void pendingSnapshotFailsAfterNodeRestart() {
-        cluster.version = ClusterVersion.NEWEST;
+        cluster.clusterVersion = ClusterVersion.NEWEST;
         var createCommand = new VmInput.Create(VmSpec.of(WEB, 64), false);
         assertThat(cluster.request(WEB, createCommand, Caller.ROOT.auditEvent(createCommand)))
                 .isCompleted();
         var recorder = new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA);
         var _ =
-                recorder.take(
+                recorder.takeSnapshot(
                         owners.findByName(WEB).orElseThrow(),
                         "pre",
                         () -> Source.<ProgressLine>never());
 
-        recorder.finalizeAbandoned(true);
+        recorder.finalizeAbandonedSnapshots(true);
         assertThat(owners.pendingSnapshots()).hasSize(1);
 
-        new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA).finalizeAbandoned(false);
+        new SnapshotRecorder(cluster, cluster, owners, FakeCluster.ALPHA).finalizeAbandonedSnapshots(false);
         assertThat(owners.findByName(WEB).orElseThrow().snapshots().getFirst().error())
                 .contains("alpha", "restarted");
     }

@@ -10,7 +10,7 @@ import dev.belay.entity.Reply;
 import dev.belay.http.FakeCluster;
 import dev.belay.model.ServerName;
 import dev.belay.server.DrillActor;
-import dev.belay.server.DrillActor.Consent;
+import dev.belay.server.DrillActor.DrillReply;
 import java.time.Clock;
 import java.util.List;
 import java.util.Optional;
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.Test;
  */
 class DrillRunnerTest {
     private static final ServerName ALPHA = new ServerName("alpha");
-    private static final ServerName GAMMA = new ServerName("gamma");
+    private static final ServerName LOCAL_NODE = new ServerName("gamma");
 
     private final FakeCluster cluster = new FakeCluster();
     private final FakeServers servers = new FakeServers();
@@ -38,8 +38,8 @@ class DrillRunnerTest {
             new DrillRunner(
                     cluster,
                     new NodeDirectory(
-                            GAMMA,
-                            List.of(new Node(GAMMA, Role.WITNESS, "127.0.0.1", 1, true, ""))),
+                            LOCAL_NODE,
+                            List.of(new Node(LOCAL_NODE, Role.WITNESS, "127.0.0.1", 1, true, ""))),
                     servers,
                     _ -> hasFenceAgent,
                     Clock.systemUTC());
@@ -51,10 +51,10 @@ class DrillRunnerTest {
         private Optional<String> refusal = Optional.empty();
 
         @Override
-        public CompletionStage<Consent> ask(
-                ServerName server, Function<ActorRef<Consent>, DrillActor.Message> requestFactory) {
-            tell(server, requestFactory.apply(testKit.<Consent>createTestProbe().ref()));
-            return CompletableFuture.completedFuture(new Consent(refusal));
+        public CompletionStage<DrillReply> ask(
+                ServerName server, Function<ActorRef<DrillReply>, DrillActor.Message> requestFactory) {
+            tell(server, requestFactory.apply(testKit.<DrillReply>createTestProbe().ref()));
+            return CompletableFuture.completedFuture(new DrillReply(refusal));
         }
 
         @Override
@@ -70,7 +70,7 @@ class DrillRunnerTest {
     }
 
     /** Returns the reason for a refusal, or an empty string if the drill began. */
-    private String tryBeginDrill(ServerName server, boolean allowPowerOff) {
+    private String beginDrillAndGetRefusal(ServerName server, boolean allowPowerOff) {
         return runner.beginDrill(server, allowPowerOff).toCompletableFuture().join()
                         instanceof Reply.Refused<Drill>(var _, var reason)
                 ? reason
@@ -79,7 +79,7 @@ class DrillRunnerTest {
 
     @Test
     void preparesServerBeforeIsolatingIt() {
-        assertThat(tryBeginDrill(ALPHA, false)).isEmpty();
+        assertThat(beginDrillAndGetRefusal(ALPHA, false)).isEmpty();
 
         assertThat(servers.sentMessages)
                 .containsExactly(
@@ -92,7 +92,7 @@ class DrillRunnerTest {
     void doesNotIsolateServerThatRefuses() {
         servers.refusal = Optional.of("another drill is running");
 
-        assertThat(tryBeginDrill(ALPHA, false)).isEqualTo("another drill is running");
+        assertThat(beginDrillAndGetRefusal(ALPHA, false)).isEqualTo("another drill is running");
         assertThat(servers.sentMessages)
                 .containsExactly("alpha " + DrillActor.Prepare.class.getSimpleName());
         assertThat(runner.lastDrill(ALPHA)).isEmpty();
@@ -102,13 +102,13 @@ class DrillRunnerTest {
     void requiresConfirmationWhenFenceAgentMayCutPower() {
         hasFenceAgent = true;
 
-        assertThat(tryBeginDrill(ALPHA, false)).contains("power off", "--switch-off");
+        assertThat(beginDrillAndGetRefusal(ALPHA, false)).contains("power off", "--switch-off");
         assertThat(servers.sentMessages).isEmpty();
-        assertThat(tryBeginDrill(ALPHA, true)).isEmpty();
+        assertThat(beginDrillAndGetRefusal(ALPHA, true)).isEmpty();
     }
 
     @Test
     void refusesToIsolateLocalNode() {
-        assertThat(tryBeginDrill(GAMMA, false)).contains("another node");
+        assertThat(beginDrillAndGetRefusal(LOCAL_NODE, false)).contains("another node");
     }
 }

@@ -7,7 +7,7 @@ import dev.belay.cluster.NodeDirectory.Node;
 import dev.belay.cluster.NodeDirectory.Role;
 import dev.belay.cluster.Singletons;
 import dev.belay.decision.drill.plan.DrillPlan;
-import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Schedule;
 import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.status.Concern;
@@ -52,9 +52,9 @@ class MonthlyDrillsTest {
         cluster.betaStatus = "up";
         assertThat(
                         cluster.request(
-                                Singletons.DRILLS,
+                                Singletons.DRILL_PLAN,
                                 new DrillPlanInput.PlanDrills(
-                                        Optional.of(new TimeOfDay(12, 0, "UTC", false))),
+                                        Optional.of(new Schedule(12, 0, "UTC", false))),
                                 Optional.empty()))
                 .isCompleted();
     }
@@ -80,28 +80,28 @@ class MonthlyDrillsTest {
 
     @Test
     void drillStartsOnlyOnceAcrossSchedulerRestarts() throws InterruptedException {
-        pollAt(FakeCluster.START.minusSeconds(1));
+        pollAt(FakeCluster.START_TIME.minusSeconds(1));
         assertThat(servers.sentMessages).isEmpty();
 
-        pollAt(FakeCluster.START);
-        pollAt(FakeCluster.START.plusSeconds(1));
+        pollAt(FakeCluster.START_TIME);
+        pollAt(FakeCluster.START_TIME.plusSeconds(1));
 
         assertThat(servers.sentMessages).containsOnlyOnce("alpha Isolate");
-        assertThat(cluster.state(Singletons.DRILLS).lastDrillOf(ALPHA))
+        assertThat(cluster.state(Singletons.DRILL_PLAN).lastDrillOf(ALPHA))
                 .map(DrillPlan.LastDrill::verdict)
                 .contains(Verdict.UNKNOWN);
     }
 
     @Test
-    void reportsRefusalOnlyWhenItPersists() throws InterruptedException {
+    void reportsRefusedDrillOnlyAfterRetrying() throws InterruptedException {
         hasFenceAgent = true;
 
-        pollAt(FakeCluster.START);
-        assertThat(cluster.state(Singletons.DRILLS).lastDrills()).isEmpty();
-        pollAt(FakeCluster.START.plus(Duration.ofMinutes(50)));
+        pollAt(FakeCluster.START_TIME);
+        assertThat(cluster.state(Singletons.DRILL_PLAN).lastDrills()).isEmpty();
+        pollAt(FakeCluster.START_TIME.plus(Duration.ofMinutes(50)));
 
         assertThat(servers.sentMessages).isEmpty();
-        assertThat(cluster.state(Singletons.DRILLS).lastDrillOf(ALPHA))
+        assertThat(cluster.state(Singletons.DRILL_PLAN).lastDrillOf(ALPHA))
                 .map(DrillPlan.LastDrill::verdict)
                 .contains(Verdict.REFUSED);
         assertThat(HealthSummary.of(ClusterObserver.observe(cluster)).concerns())

@@ -50,7 +50,7 @@ class EncryptionApiTest {
     }
 
     @Test
-    void renewsKeyOnlyWhileAllNodesAreReachable() {
+    void rotatesKeyOnlyWhileAllNodesAreReachable() {
         var nodeKey = new NodeKey(FakeCluster.ALPHA, "10.0.0.11", KEY, true, false);
         assertThat(
                         node.cluster.request(
@@ -62,16 +62,16 @@ class EncryptionApiTest {
         assertProblem(node.post("/api/v1/servers/nobody/new-key"), 404, "server-not-found");
         assertProblem(
                 node.post("/api/v1/servers/alpha/new-key"), 409, "conflict", "unreachable: beta");
-        assertThat(node.cluster.state(Singletons.ENCRYPTION).pendingRenewals()).isEmpty();
+        assertThat(node.cluster.state(Singletons.ENCRYPTION).pendingRotations()).isEmpty();
 
         node.cluster.isBetaReachable = true;
         assertThat(node.post("/api/v1/servers/alpha/new-key").status()).isEqualTo(200);
-        assertThat(node.cluster.state(Singletons.ENCRYPTION).pendingRenewals())
+        assertThat(node.cluster.state(Singletons.ENCRYPTION).pendingRotations())
                 .containsExactly(FakeCluster.ALPHA);
     }
 
     @Test
-    void lostKeyParameterRequiresUnreachableNode() {
+    void keyCanBeDeclaredLostOnlyIfItsNodeIsUnreachable() {
         assertProblem(
                 node.send("DELETE", PATH + "?lostKey=alpha", "", ""),
                 409,

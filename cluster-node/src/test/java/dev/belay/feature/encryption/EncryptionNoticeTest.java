@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 
 class EncryptionNoticeTest {
     @Test
-    void unencryptedClusterGetsNoticeButNoAlert() {
+    void unencryptedClusterGetsInformationalNotice() {
         var notice = EncryptionNotice.of(EncryptionState.INITIAL).getFirst();
 
         assertThat(notice.explanation()).contains("VM disks", "control the cluster");
@@ -18,10 +18,10 @@ class EncryptionNoticeTest {
 
     @Test
     void noticeRemainsUntilPlaintextPortsAreClosed() {
-        var partialState = new EncryptionState(1, true, false, List.of(), List.of());
-        var completeState = new EncryptionState(2, true, true, List.of(), List.of());
+        var portsOpenState = new EncryptionState(1, true, false, List.of(), List.of());
+        var portsClosedState = new EncryptionState(2, true, true, List.of(), List.of());
 
-        assertThat(EncryptionNotice.of(partialState).getFirst().title()).contains("incomplete");
-        assertThat(EncryptionNotice.of(completeState)).isEmpty();
+        assertThat(EncryptionNotice.of(portsOpenState).getFirst().title()).contains("incomplete");
+        assertThat(EncryptionNotice.of(portsClosedState)).isEmpty();
     }
 }

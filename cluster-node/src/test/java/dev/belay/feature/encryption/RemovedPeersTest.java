@@ -17,7 +17,7 @@ class RemovedPeersTest {
     private Set<ServerName> retainedPeersAfter(int polls, Optional<Set<String>> voters) {
         var retainedPeers = REMOVED_NODES;
         for (int i = 0; i < polls; i++) {
-            retainedPeers = removedPeers.poll(REMOVED_NODES, () -> voters);
+            retainedPeers = removedPeers.pollPeersToKeep(REMOVED_NODES, () -> voters);
         }
         return retainedPeers;
     }
@@ -27,7 +27,7 @@ class RemovedPeersTest {
      * the log.
      */
     @Test
-    void retainsRemovedNodeWhileItIsStillVoter() {
+    void retainsRemovedNodeUntilItLosesItsVote() {
         assertThat(retainedPeersAfter(MANY_POLLS, Optional.of(Set.of("alpha", "bravo"))))
                 .isEqualTo(REMOVED_NODES);
         assertThat(retainedPeersAfter(MANY_POLLS, Optional.empty()))
@@ -46,7 +46,7 @@ class RemovedPeersTest {
     @Test
     void doesNotQueryVotersWhenNoNodeWasRemoved() {
         assertThat(
-                        removedPeers.poll(
+                        removedPeers.pollPeersToKeep(
                                 Set.of(),
                                 () -> {
                                     throw new AssertionError("the voters were queried");

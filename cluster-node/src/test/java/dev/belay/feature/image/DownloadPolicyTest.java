@@ -49,7 +49,7 @@ class DownloadPolicyTest {
         "64:ff9b::10.0.0.11,node",
         "fd00::11,node"
     })
-    void localAddressesAreRefusedOnEveryPort(String address, String kind) {
+    void refusesSpecialAndNodeAddressesOnEveryPort(String address, String kind) {
         for (int port : List.of(80, 7350, 40_000)) {
             assertThat(policy.forbiddenAddressKind(socketAddress(address, port)).orElseThrow())
                     .contains(kind);
@@ -66,7 +66,7 @@ class DownloadPolicyTest {
                 "2001:db8::7f00:1",
                 "64:ff9b::203.0.113.7"
             })
-    void otherPrivateAndPublicAddressesAreAllowed(String address) {
+    void allowsOrdinaryPrivateAndPublicAddresses(String address) {
         assertThat(policy.forbiddenAddressKind(socketAddress(address, 80))).isEmpty();
     }
 

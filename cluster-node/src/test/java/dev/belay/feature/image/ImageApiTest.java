@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 
 /** Tests the API for cluster images and the VMs that reference them. */
 class ImageApiTest {
-    private static final String PATH = "/api/v1/images";
+    private static final String IMAGES_PATH = "/api/v1/images";
     private static final String CHECKSUM = "5".repeat(64);
 
     private final TestNode node = new TestNode();
@@ -29,24 +29,24 @@ class ImageApiTest {
     }
 
     private Response addImage(String name) {
-        return node.send("PUT", PATH + "/" + name + "?from=/srv/a.img", "", "");
+        return node.send("PUT", IMAGES_PATH + "/" + name + "?from=/srv/a.img", "", "");
     }
 
     private Response sendYaml(String method, String path, String body) {
         return node.send(method, path, "application/yaml", body);
     }
 
-    private Response createVm(String diskFields, String cdromFields) {
+    private Response createWebVm(String diskFields, String extraCdromFields) {
         return sendYaml(
                 "POST",
                 "/api/v1/vms?start=false",
                 "{name: web, memoryMiB: 64, disks: [{name: root, %s}], cdroms: [{name: cd%s}]}"
-                        .formatted(diskFields, cdromFields));
+                        .formatted(diskFields, extraCdromFields));
     }
 
-    private VmSpec webSpec() {
+    private VmSpec storedWebSpec() {
         return node.cluster.vms().stream()
-                .map(vm -> vm.vm().spec())
+                .map(state -> state.vm().spec())
                 .filter(spec -> spec.name().equals(new VmName("web")))
                 .findFirst()
                 .orElseThrow();
@@ -56,7 +56,7 @@ class ImageApiTest {
     void listsWhichServersHaveCompleteImage() {
         assertThat(addImage("debian").raw().body()).contains("\"done\":true");
 
-        var image = node.get(PATH).body().path(0);
+        var image = node.get(IMAGES_PATH).body().path(0);
 
         assertThat(image.path("name").asText()).isEqualTo("debian");
         assertThat(image.path("servers").toString()).isEqualTo("[\"alpha\"]");
@@ -66,19 +66,19 @@ class ImageApiTest {
     }
 
     @Test
-    void vmPinsImageChecksumsAtCreation() {
+    void newVmReferencesImagesByChecksum() {
         addImage("debian");
         addImage("drivers.iso");
 
-        var response = createVm("kind: mirrored, image: debian", ", image: drivers.iso");
+        var response = createWebVm("kind: mirrored, image: debian", ", image: drivers.iso");
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.body().at("/disks/0/path").asText()).isEqualTo("debian");
         assertThat(response.body().at("/cdroms/0/image").asText()).isEqualTo("drivers.iso");
-        assertThat(webSpec().disks().getFirst())
+        assertThat(storedWebSpec().disks().getFirst())
                 .extracting(DiskSpec::path, DiskSpec::format)
                 .containsExactly(Optional.of("debian@" + CHECKSUM + ".qcow2"), "qcow2");
-        assertThat(webSpec().cdroms())
+        assertThat(storedWebSpec().cdroms())
                 .containsExactly(
                         new CdromSpec("cd", Optional.of("drivers.iso@" + CHECKSUM + ".iso")));
     }
@@ -87,19 +87,19 @@ class ImageApiTest {
     @Test
     void putAcceptsJsonReturnedByGet() {
         addImage("debian");
-        createVm("kind: mirrored, image: debian", "");
-        var originalSpec = webSpec();
+        createWebVm("kind: mirrored, image: debian", "");
+        var originalSpec = storedWebSpec();
 
         var vmJson = node.get("/api/v1/vms/web").raw().body();
 
         assertThat(node.send("PUT", "/api/v1/vms/web", "application/json", vmJson).status())
                 .isEqualTo(202);
-        assertThat(webSpec()).isEqualTo(originalSpec);
+        assertThat(storedWebSpec()).isEqualTo(originalSpec);
         assertThat(
                         node.send("PATCH", "/api/v1/vms/web", "application/json", "{\"cpus\": 2}")
                                 .status())
                 .isEqualTo(202);
-        assertThat(webSpec()).isEqualTo(originalSpec.withCpus(2));
+        assertThat(storedWebSpec()).isEqualTo(originalSpec.withCpus(2));
     }
 
     @Test
@@ -108,26 +108,26 @@ class ImageApiTest {
         addImage("win.iso");
 
         assertProblem(
-                createVm("kind: mirrored, image: debain", ""),
+                createWebVm("kind: mirrored, image: debain", ""),
                 422,
                 "invalid-spec",
                 "disks[0].image: expected an absolute path",
                 "(debian, win.iso)",
                 "'debain'");
         assertProblem(
-                createVm("kind: mirrored, image: debian", ", image: debian"),
+                createWebVm("kind: mirrored, image: debian", ", image: debian"),
                 422,
                 "invalid-spec",
                 "cdroms[0].image",
                 "not an ISO");
         assertProblem(
-                createVm("kind: shared, image: debian", ""),
+                createWebVm("kind: shared, image: debian", ""),
                 422,
                 "invalid-spec",
                 "disks[0].kind",
                 "mirrored or ephemeral");
         assertProblem(
-                createVm("kind: mirrored, format: raw, image: debian", ""),
+                createWebVm("kind: mirrored, format: raw, image: debian", ""),
                 422,
                 "invalid-spec",
                 "omit format");
@@ -136,10 +136,10 @@ class ImageApiTest {
     @Test
     void refusesToRemoveImageInUse() {
         addImage("win.iso");
-        createVm("kind: mirrored, sizeMiB: 64", ", image: win.iso");
+        createWebVm("kind: mirrored, sizeMiB: 64", ", image: win.iso");
 
         assertProblem(
-                node.send("DELETE", PATH + "/win.iso", "", ""),
+                node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""),
                 409,
                 "conflict",
                 "in use",
@@ -147,9 +147,9 @@ class ImageApiTest {
 
         assertThat(node.send("DELETE", "/api/v1/vms/web/cdroms/cd", "", "").status())
                 .isEqualTo(202);
-        assertThat(node.send("DELETE", PATH + "/win.iso", "", "").status()).isEqualTo(200);
-        assertThat(node.get(PATH).body()).isEmpty();
-        assertProblem(node.send("DELETE", PATH + "/win.iso", "", ""), 404, "image-not-found");
+        assertThat(node.send("DELETE", IMAGES_PATH + "/win.iso", "", "").status()).isEqualTo(200);
+        assertThat(node.get(IMAGES_PATH).body()).isEmpty();
+        assertProblem(node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""), 404, "image-not-found");
     }
 
     @Test
@@ -163,12 +163,12 @@ class ImageApiTest {
                                                 "cd",
                                                 Optional.of("win.iso@" + CHECKSUM + ".iso"))));
         node.cluster.beforeImageRemoval =
-                () -> node.cluster.tell(db.name(), new VmInput.Create(db, false));
+                () -> node.cluster.deliver(db.name(), new VmInput.Create(db, false));
 
         assertProblem(
-                node.send("DELETE", PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM db");
+                node.send("DELETE", IMAGES_PATH + "/win.iso", "", ""), 409, "conflict", "in use", "VM db");
 
-        assertThat(node.get(PATH).body().at("/0/name").asText()).isEqualTo("win.iso");
+        assertThat(node.get(IMAGES_PATH).body().at("/0/name").asText()).isEqualTo("win.iso");
     }
 
     /** A partitioned node may be unaware of new VMs that use the image. */
@@ -178,9 +178,9 @@ class ImageApiTest {
         node.cluster.isPartitioned = true;
 
         assertProblem(
-                node.send("DELETE", PATH + "/debian", "", ""), 503, "not-ready", "out of date");
+                node.send("DELETE", IMAGES_PATH + "/debian", "", ""), 503, "not-ready", "out of date");
 
-        assertThat(node.get(PATH).body().at("/0/name").asText()).isEqualTo("debian");
+        assertThat(node.get(IMAGES_PATH).body().at("/0/name").asText()).isEqualTo("debian");
     }
 
     /**
@@ -192,9 +192,9 @@ class ImageApiTest {
         var spec =
                 "{name: web, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: 64}, {name: tmp, kind: ephemeral, image: debian}]}";
         assertThat(sendYaml("POST", "/api/v1/vms?start=false", spec).status()).isEqualTo(201);
-        node.cluster.guestOutput = Optional.of("{\"done\":true}\n");
+        node.cluster.streamOutput = Optional.of("{\"done\":true}\n");
         assertThat(node.post("/api/v1/vms/web/backup?to=/backup").status()).isEqualTo(200);
-        var savedSpec = node.cluster.lastBackup.orElseThrow().specification();
+        var savedSpec = node.cluster.lastBackupParameters.orElseThrow().specification();
 
         var response =
                 node.send(
@@ -208,7 +208,7 @@ class ImageApiTest {
     }
 
     @Test
-    void nameCanBeReusedOnceNoServerHasImage() {
+    void nameCanBeReusedAfterAllServersLoseImage() {
         addImage("debian");
         assertProblem(addImage("debian"), 409, "conflict", "'debian'", "already exists");
 
@@ -219,16 +219,16 @@ class ImageApiTest {
 
     @Test
     void rejectsInvalidFilesAndImageNames() {
-        assertProblem(node.send("PUT", PATH + "/debian", "", ""), 400, "invalid-parameter", "from");
+        assertProblem(node.send("PUT", IMAGES_PATH + "/debian", "", ""), 400, "invalid-parameter", "from");
         assertProblem(
-                node.send("PUT", PATH + "/debian?from=a.img", "", ""),
+                node.send("PUT", IMAGES_PATH + "/debian?from=a.img", "", ""),
                 400,
                 "invalid-parameter",
                 "absolute");
         assertProblem(addImage("-debian"), 400, "invalid-parameter", "letter or digit");
         assertProblem(addImage("a%2Fb"), 400, "invalid-parameter", "letter or digit");
         assertProblem(
-                node.send("PUT", PATH + "/debian?from=/srv/a.txt", "", ""),
+                node.send("PUT", IMAGES_PATH + "/debian?from=/srv/a.txt", "", ""),
                 409,
                 "conflict",
                 "/srv/a.txt is not an image");

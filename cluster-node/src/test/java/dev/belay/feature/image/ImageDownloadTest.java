@@ -40,7 +40,7 @@ class ImageDownloadTest {
             ActorSystem.create(Behaviors.empty(), "download");
     private static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
 
-    private final List<String> lookups = new ArrayList<>();
+    private final List<String> resolvedHosts = new ArrayList<>();
     private final List<String> requests = new CopyOnWriteArrayList<>();
     private final List<HttpServer> servers = new ArrayList<>();
     private final Path directory;
@@ -57,7 +57,7 @@ class ImageDownloadTest {
                                         ClientTls.fromCaFile(
                                                 Optional.of(directory.resolve("endpoint.pem")))),
                         host -> {
-                            lookups.add(host);
+                            resolvedHosts.add(host);
                             return new InetAddress[] {LOOPBACK};
                         },
                         List.of());
@@ -69,12 +69,12 @@ class ImageDownloadTest {
     }
 
     @AfterAll
-    static void stop() {
+    static void terminateActorSystem() {
         SYSTEM.terminate();
     }
 
     /** Starts the server and returns its address as {@code host:port}. */
-    private String serve(HttpServer server) throws IOException {
+    private String startServer(HttpServer server) throws IOException {
         server.bind(new InetSocketAddress(LOOPBACK, 0), 0);
         server.createContext(
                 "/",
@@ -102,7 +102,7 @@ class ImageDownloadTest {
 
     @Test
     void sendsNoRequestToHostThatResolvesToLoopback() throws IOException {
-        var host = serve(HttpServer.create());
+        var host = startServer(HttpServer.create());
 
         assertThatThrownBy(() -> fetch("http://" + host, false))
                 .hasMessageContainingAll("resolves to 127.0.0.1", "loopback", "--allow-local");
@@ -111,17 +111,17 @@ class ImageDownloadTest {
 
     @Test
     void connectsToCheckedAddressWithoutSecondLookup() throws Exception {
-        var host = serve(HttpServer.create());
+        var host = startServer(HttpServer.create());
 
         assertThat(fetch("http://" + host, true)).isEqualTo("image");
-        assertThat(lookups).containsExactly("images.test");
+        assertThat(resolvedHosts).containsExactly("images.test");
         assertThat(requests).containsExactly(host + "/");
     }
 
     @Test
-    void checksRedirectTarget() throws IOException {
-        var host = serve(HttpServer.create());
-        redirectTarget = "http://" + serve(HttpServer.create());
+    void allowLocalDoesNotCoverRedirectToOtherPort() throws IOException {
+        var host = startServer(HttpServer.create());
+        redirectTarget = "http://" + startServer(HttpServer.create());
 
         assertThatThrownBy(() -> fetch("http://" + host + "/moved", true))
                 .hasMessageContainingAll("redirects to 127.0.0.1", "loopback");
@@ -130,7 +130,7 @@ class ImageDownloadTest {
 
     @Test
     void preservesEncodingOfSignedUrl() throws Exception {
-        var host = serve(HttpServer.create());
+        var host = startServer(HttpServer.create());
         redirectTarget = "/a%2Bb%7e%3D?signature=x%2Fy%3D+z";
 
         assertThat(fetch("http://" + host + "/moved", true)).isEqualTo("image");
@@ -145,7 +145,7 @@ class ImageDownloadTest {
                         SelfSignedCertificate.loadOrCreate(
                                         directory, "images.test", "127.0.0.1", Instant.now())
                                 .sslContext()));
-        var host = serve(server);
+        var host = startServer(server);
         redirectTarget = "http://" + host;
 
         assertThat(fetch("https://" + host, true)).isEqualTo("image");
@@ -178,7 +178,7 @@ class ImageDownloadTest {
                                 download.client(),
                                 host -> new InetAddress[] {InetAddress.ofLiteral(host)},
                                 List.of(beta))
-                        .policy();
+                        .createPolicy();
 
         assertThat(policy.nodeAddresses()).contains(LOOPBACK, InetAddress.ofLiteral("192.0.2.2"));
         assertThat(policy.apiEndpoints())

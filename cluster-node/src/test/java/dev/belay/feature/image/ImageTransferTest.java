@@ -31,11 +31,11 @@ import picocli.CommandLine;
 /** Tests image uploads, and downloads from a web server on the loopback interface. */
 @Timeout(300)
 class ImageTransferTest {
-    private static final String PATH = "/api/v1/images";
+    private static final String IMAGES_PATH = "/api/v1/images";
     private static final String CONTENT = "0123456789".repeat(1_000_000);
 
     private final AtomicLong freeBytes = new AtomicLong(1L << 40);
-    private final List<Long> addedSizes = new CopyOnWriteArrayList<>();
+    private final List<Long> addedImageSizes = new CopyOnWriteArrayList<>();
     private final Path uploadDirectory;
     private final TestNode node;
     private final HttpServer webServer;
@@ -46,15 +46,15 @@ class ImageTransferTest {
                 new TestNode(cluster -> {
                     cluster.imageTransfer =
                             Optional.of(new ImageTransfer(uploadDirectory, _ -> freeBytes.get()));
-                    cluster.onImageAdded = file -> addedSizes.add(Path.of(file).toFile().length());
+                    cluster.onImageAdded = file -> addedImageSizes.add(Path.of(file).toFile().length());
                 });
         webServer = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         Map.of("/moved", "/whole", "/loop", "/loop", "/file", directory.toUri().toString())
-                .forEach((path, to) ->
+                .forEach((path, redirectTarget) ->
                         webServer.createContext(
                                 path,
                                 exchange -> {
-                                    exchange.getResponseHeaders().add("Location", to);
+                                    exchange.getResponseHeaders().add("Location", redirectTarget);
                                     exchange.sendResponseHeaders(302, -1);
                                     exchange.close();
                                 }));
@@ -89,7 +89,7 @@ class ImageTransferTest {
     private String download(String path) {
         return node.send(
                         "PUT",
-                        PATH
+                        IMAGES_PATH
                                 + "/a?allowLocal=true&url=http://127.0.0.1:"
                                 + webServer.getAddress().getPort()
                                 + path,
@@ -102,11 +102,11 @@ class ImageTransferTest {
     @Test
     void uploadMayExceedRequestBodyLimit() {
         assertThat(
-                        node.send("POST", PATH + "/a/upload", "application/octet-stream", CONTENT)
+                        node.send("POST", IMAGES_PATH + "/a/upload", "application/octet-stream", CONTENT)
                                 .raw()
                                 .body())
                 .contains("\"done\":true");
-        assertThat(addedSizes).containsExactly((long) CONTENT.length());
+        assertThat(addedImageSizes).containsExactly((long) CONTENT.length());
         assertThat(node.get("/api/v1/tasks").body().at("/0/state").asText()).isEqualTo("DONE");
     }
 
@@ -117,7 +117,7 @@ class ImageTransferTest {
                 socket.getOutputStream()
                         .write(
                                 ("POST "
-                                                + PATH
+                                                + IMAGES_PATH
                                                 + "/a/upload HTTP/1.1\r\nHost: 127.0.0.1\r\n"
                                                 + (i % 2 == 0
                                                         ? "Content-Length: 999999"
@@ -128,7 +128,7 @@ class ImageTransferTest {
             }
             await().atMost(Duration.ofMinutes(1)).until(() -> temporaryFileCount() == 0);
         }
-        assertThat(addedSizes).isEmpty();
+        assertThat(addedImageSizes).isEmpty();
     }
 
     @Test
@@ -136,13 +136,13 @@ class ImageTransferTest {
         freeBytes.set(100 << 20);
 
         assertThat(
-                        node.send("POST", PATH + "/a/upload", "application/octet-stream", "small")
+                        node.send("POST", IMAGES_PATH + "/a/upload", "application/octet-stream", "small")
                                 .body()
                                 .path("detail")
                                 .asText())
                 .contains("only 100 MiB are free");
         assertThat(download("/whole")).contains("only 100 MiB are free");
-        assertThat(addedSizes).isEmpty();
+        assertThat(addedImageSizes).isEmpty();
     }
 
     @Test
@@ -151,12 +151,12 @@ class ImageTransferTest {
         assertThat(download("/loop")).contains("more than 5 times");
         assertThat(download("/file")).contains("not HTTP or HTTPS");
         assertThat(download("/short")).contains("Cannot download", "truncated");
-        assertThat(node.send("PUT", PATH + "/a?url=" + uploadDirectory.toUri(), "", "").status())
+        assertThat(node.send("PUT", IMAGES_PATH + "/a?url=" + uploadDirectory.toUri(), "", "").status())
                 .isEqualTo(400);
-        assertThat(addedSizes).isEmpty();
+        assertThat(addedImageSizes).isEmpty();
 
         assertThat(download("/moved")).contains("\"done\":true");
-        assertThat(addedSizes).containsExactly((long) CONTENT.length());
+        assertThat(addedImageSizes).containsExactly((long) CONTENT.length());
     }
 
     private String addWithCli(String arguments) {
@@ -179,13 +179,13 @@ class ImageTransferTest {
 
         for (var source :
                 List.of(file + " --as a", file + " --upload --as b", url + " --allow-local")) {
-            addedSizes.clear();
+            addedImageSizes.clear();
             assertThat(addWithCli(source + " --sha256 " + wrongChecksum))
                     .contains("exit 1", correctChecksum, wrongChecksum);
-            assertThat(addedSizes).isEmpty();
+            assertThat(addedImageSizes).isEmpty();
             assertThat(addWithCli(source + " --sha256 " + correctChecksum.toUpperCase(Locale.ROOT)))
                     .startsWith("exit 0");
-            assertThat(addedSizes).containsExactly((long) CONTENT.length());
+            assertThat(addedImageSizes).containsExactly((long) CONTENT.length());
         }
         assertThat(file).exists();
         assertThat(addWithCli(directory + " --as c --sha256 " + correctChecksum))
@@ -201,7 +201,7 @@ class ImageTransferTest {
 
         assertThat(addWithCli(url)).contains("exit 1", "loopback");
         assertThat(addWithCli(url + " --allow-local")).contains("exit 1", "status 401");
-        assertThat(addedSizes).isEmpty();
+        assertThat(addedImageSizes).isEmpty();
     }
 
     @Test
@@ -209,7 +209,7 @@ class ImageTransferTest {
         assertThat(
                         node.send(
                                         "POST",
-                                        PATH + "/a.txt/upload",
+                                        IMAGES_PATH + "/a.txt/upload",
                                         "application/octet-stream",
                                         "text")
                                 .body()

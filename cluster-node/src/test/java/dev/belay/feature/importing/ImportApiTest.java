@@ -51,7 +51,7 @@ class ImportApiTest {
     private ImportStagingArea staging;
     private Path importDirectory;
     private TestNode node;
-    private Exports exports;
+    private Exports exportWriter;
 
     @BeforeEach
     void start() throws IOException {
@@ -60,11 +60,11 @@ class ImportApiTest {
         staging =
                 new ImportStagingArea(
                         settings, new BulkQueue(), path -> freeSpace.applyAsLong(path));
-        node = new TestNode(cluster -> cluster.staging = Optional.of(staging));
+        node = new TestNode(cluster -> cluster.importStagingArea = Optional.of(staging));
         var bytes = new byte[12 * MIB];
         new Random(1).nextBytes(bytes);
         Arrays.fill(bytes, 6 * MIB, 11 * MIB, (byte) 0);
-        exports =
+        exportWriter =
                 new Exports(
                         dir.resolve("source"),
                         Files.write(dir.resolve("disk"), bytes),
@@ -78,7 +78,7 @@ class ImportApiTest {
         node.close();
     }
 
-    private TestNode.Response send(String query, Path path, String extraFields) {
+    private TestNode.Response postImport(String query, Path path, String extraFields) {
         return node.send(
                 "POST",
                 "/api/v1/imports" + query,
@@ -87,22 +87,22 @@ class ImportApiTest {
     }
 
     private String runImport(Path path) {
-        return send("", path, ", \"networks\": [\"LAN=br0:20\"]").raw().body();
+        return postImport("", path, ", \"networks\": [\"LAN=br0:20\"]").raw().body();
     }
 
-    private List<Path> files(Path root) throws IOException {
+    private List<Path> listFiles(Path root) throws IOException {
         try (var paths = Files.exists(root) ? Files.walk(root) : Stream.<Path>empty()) {
             return paths.filter(Files::isRegularFile).sorted().toList();
         }
     }
 
     private List<Path> stagedFiles() throws IOException {
-        return files(importDirectory);
+        return listFiles(importDirectory);
     }
 
     private List<String> sourceChecksums() throws IOException {
         var checksums = new ArrayList<String>();
-        for (var file : files(exports.directory())) {
+        for (var file : listFiles(exportWriter.directory())) {
             checksums.add(file + DigestUtils.sha256Hex(Files.readAllBytes(file)));
         }
         return checksums;
@@ -123,7 +123,7 @@ class ImportApiTest {
     @ParameterizedTest
     @EnumSource
     void everyFormatYieldsSameDiskWithoutChangingSource(Exports.Format format) throws IOException {
-        var path = exports.write(format);
+        var path = exportWriter.write(format);
         var originalChecksums = sourceChecksums();
 
         assertThat(runImport(path)).contains("\"done\":true");
@@ -134,7 +134,7 @@ class ImportApiTest {
         assertThat(spec.disks().getFirst().sizeMiB()).isEqualTo(12);
         assertThat(stagedFiles())
                 .containsExactly(Path.of(spec.disks().getFirst().path().orElseThrow()));
-        assertThat(Files.mismatch(stagedFiles().getFirst(), exports.disk())).isEqualTo(-1);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.disk())).isEqualTo(-1);
         assertThat(sourceChecksums()).isEqualTo(originalChecksums);
     }
 
@@ -151,17 +151,17 @@ class ImportApiTest {
         "LIBVIRT, base.qcow2"
     })
     void refusesTruncatedFile(Exports.Format format, String file) throws IOException {
-        var path = exports.write(format);
-        truncate(exports.directory().resolve(file));
+        var path = exportWriter.write(format);
+        truncate(exportWriter.directory().resolve(file));
 
         assertRefused(path, Path.of(file).getFileName().toString(), " it again");
     }
 
     @Test
     void refusesTruncatedExtentOfSplitVmdk() throws IOException {
-        Files.createDirectories(exports.directory());
-        var vmdk = exports.directory().resolve("split.vmdk").toString();
-        try (var rawDisk = new RandomAccessFile(exports.disk().toFile(), "rw")) {
+        Files.createDirectories(exportWriter.directory());
+        var vmdk = exportWriter.directory().resolve("split.vmdk").toString();
+        try (var rawDisk = new RandomAccessFile(exportWriter.disk().toFile(), "rw")) {
             rawDisk.seek(2L << 30);
             rawDisk.write("x".repeat(2 * MIB).getBytes(StandardCharsets.US_ASCII));
         }
@@ -173,46 +173,46 @@ class ImportApiTest {
                 "vmdk",
                 "-o",
                 "subformat=twoGbMaxExtentSparse",
-                exports.disk().toString(),
+                exportWriter.disk().toString(),
                 vmdk);
-        truncate(exports.directory().resolve("split-s002.vmdk"));
+        truncate(exportWriter.directory().resolve("split-s002.vmdk"));
 
         assertRefused(
                 Files.write(
-                        exports.directory().resolve("vm.vmx"), exports.descriptions(vmdk).vmx()),
+                        exportWriter.directory().resolve("vm.vmx"), exportWriter.descriptions(vmdk).vmx()),
                 "split-s002.vmdk is truncated");
     }
 
     @Test
     void twoDisksThatResolveToOneFileAreRefused() throws IOException {
-        var configFile = exports.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(Exports.Format.PROXMOX);
         Files.writeString(configFile, "virtio1: other:vm-100-disk-0\n", StandardOpenOption.APPEND);
 
         assertRefused(configFile, "both resolve to", "--disk");
     }
 
-    private String runImport(Path path, String disk, String file) {
+    private String runImportWithDiskOverride(Path path, String disk, String file) {
         var extraFields =
                 ", \"networks\": [\"br0\"], \"disks\": [\"%s=%s\"]"
-                        .formatted(disk, exports.directory().resolve(file));
-        return send("", path, extraFields).raw().body();
+                        .formatted(disk, exportWriter.directory().resolve(file));
+        return postImport("", path, extraFields).raw().body();
     }
 
-    private void shell(String script) {
-        var command = "cd " + exports.directory() + "; img=$BELAY_QEMU_IMG; " + script;
+    private void runShellInExport(String script) {
+        var command = "cd " + exportWriter.directory() + "; img=$BELAY_QEMU_IMG; " + script;
         var result = Tool.run(Duration.ofMinutes(1), List.of("sh", "-ec", command));
         assertThat(result.isSuccess()).as(result.output()).isTrue();
     }
 
     private void assertImported(String response) throws IOException {
         assertThat(response).contains("\"done\":true", "\"totalBytes\"");
-        assertThat(Files.mismatch(stagedFiles().getFirst(), exports.disk())).isEqualTo(-1);
+        assertThat(Files.mismatch(stagedFiles().getFirst(), exportWriter.disk())).isEqualTo(-1);
     }
 
     @Test
-    void refusesDescriptorThatPointsToDataOfAnotherDisk() throws IOException {
-        var vmx = exports.write(Exports.Format.VMX);
-        shell(
+    void refusesVmdkDescriptorThatSharesDataFileWithAnotherDisk() throws IOException {
+        var vmx = exportWriter.write(Exports.Format.VMX);
+        runShellInExport(
                 "cp base.vmdk b.vmdk; printf 'sata0:0.present=true\\nsata0:0.fileName=b.vmdk' >>vm.vmx");
 
         assertRefused(vmx, "both resolve to", "base-flat.vmdk");
@@ -226,17 +226,17 @@ class ImportApiTest {
     })
     void refusesDiskOverrideThatWouldSkipSnapshot(
             Exports.Format format, String disk, String base, String top) throws IOException {
-        assertThat(runImport(exports.write(format), disk, base))
+        assertThat(runImportWithDiskOverride(exportWriter.write(format), disk, base))
                 .contains(top + " would be left out");
         assertThat(stagedFiles()).isEmpty();
     }
 
     @Test
     void warnsWhenBaseDiskReplacesMissingSnapshot() throws IOException {
-        var vmx = exports.write(Exports.Format.VMX);
-        shell("rm base-000001.vmdk");
+        var vmx = exportWriter.write(Exports.Format.VMX);
+        runShellInExport("rm base-000001.vmdk");
 
-        assertThat(runImport(vmx, "scsi0:0", "base.vmdk"))
+        assertThat(runImportWithDiskOverride(vmx, "scsi0:0", "base.vmdk"))
                 .contains("\"done\":true", "snapshot 'base-000001.vmdk'");
     }
 
@@ -244,13 +244,13 @@ class ImportApiTest {
     void doesNotTreatContainerFormatAsRawDisk() throws IOException {
         var xml =
                 Files.write(
-                        exports.write(Exports.Format.LIBVIRT),
-                        exports.descriptions("/dev/vg/a").libvirt());
-        shell("cp base.qcow2 a; echo data | gzip >a.gz");
+                        exportWriter.write(Exports.Format.LIBVIRT),
+                        exportWriter.descriptions("/dev/vg/a").libvirt());
+        runShellInExport("cp base.qcow2 a; echo data | gzip >a.gz");
 
         assertRefused(xml, "a qcow2 image");
-        assertThat(runImport(xml, "vda", "a.gz")).contains("compressed", "gunzip");
-        assertImported(runImport(xml, "vda", "base.qcow2"));
+        assertThat(runImportWithDiskOverride(xml, "vda", "a.gz")).contains("compressed", "gunzip");
+        assertImported(runImportWithDiskOverride(xml, "vda", "base.qcow2"));
     }
 
     @ParameterizedTest
@@ -269,15 +269,15 @@ class ImportApiTest {
                     """)
     void refusesSourceThatWouldBeMisread(String damageScript, String expectedError)
             throws IOException {
-        var vmx = exports.write(Exports.Format.VMX);
-        shell(damageScript);
+        var vmx = exportWriter.write(Exports.Format.VMX);
+        runShellInExport(damageScript);
 
         assertRefused(vmx, expectedError);
     }
 
     private Path repackOva(String script) throws IOException {
-        var ova = exports.write(Exports.Format.OVA);
-        shell("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
+        var ova = exportWriter.write(Exports.Format.OVA);
+        runShellInExport("mkdir x; cd x; tar xf ../vm.ova; pack='tar -cf ../vm.ova'; " + script);
         return ova;
     }
 
@@ -297,8 +297,8 @@ class ImportApiTest {
 
     @Test
     void repackedXvaYieldsSameDisk() throws IOException {
-        var xva = exports.writeXva(out -> out, ".xxhash");
-        shell("tar xf vm.xva; tar --sort=name -cf vm.xva ./ova.xml ./Ref*");
+        var xva = exportWriter.writeXva(out -> out, ".xxhash");
+        runShellInExport("tar xf vm.xva; tar --sort=name -cf vm.xva ./ova.xml ./Ref*");
 
         assertImported(runImport(xva));
     }
@@ -312,7 +312,7 @@ class ImportApiTest {
     }
 
     @Test
-    void warnsWhenDiskSizeDiffersFromDescription() throws IOException {
+    void warnsWhenDiskSizeDiffersFromOvfDescriptor() throws IOException {
         var ova =
                 repackOva(
                         "rm vm.mf; $img create -f vmdk disk.vmdk 2M; sed -i 's/<File /&size=\"77\" /' vm.ovf; $pack *");
@@ -323,33 +323,33 @@ class ImportApiTest {
 
     @Test
     void warnsWhenDiskIsPartitionedFor4kSectors() throws IOException {
-        try (var rawDisk = new RandomAccessFile(exports.disk().toFile(), "rw")) {
+        try (var rawDisk = new RandomAccessFile(exportWriter.disk().toFile(), "rw")) {
             rawDisk.seek(4096);
             rawDisk.writeBytes("EFI PART");
         }
 
-        assertThat(runImport(exports.write(Exports.Format.XVA))).contains("partitioned for 4 KiB");
+        assertThat(runImport(exportWriter.write(Exports.Format.XVA))).contains("partitioned for 4 KiB");
     }
 
     @Test
     void shortRunsOfZerosDoNotBecomeHoles() throws IOException {
-        var configFile = exports.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(Exports.Format.PROXMOX);
         Files.writeString(
                 configFile.resolveSibling("vm-100-disk-0.raw"),
                 ("x" + "\0".repeat(8191)).repeat(1536));
         runImport(configFile);
 
-        shell("test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
+        runShellInExport("test $($img map -f raw %s | wc -l) -lt 20".formatted(stagedFiles().getFirst()));
     }
 
     @Test
-    void importWaitsForOtherBulkWork() throws IOException {
-        var configFile = exports.write(Exports.Format.PROXMOX);
+    void importWaitsWhileOtherDiskJobsFillQueue() throws IOException {
+        var configFile = exportWriter.write(Exports.Format.PROXMOX);
         CompletableFuture<String> response;
-        try (var _ = staging.bulkQueue().enter(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
+        try (var _ = staging.bulkQueue().acquire(BulkQueue.Urgency.RESYNC, 0, "resync a", _ -> {});
                 var _ =
                         staging.bulkQueue()
-                                .enter(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
+                                .acquire(BulkQueue.Urgency.RESYNC, 0, "resync b", _ -> {})) {
             response = CompletableFuture.supplyAsync(() -> runImport(configFile));
             await().until(() ->
                     node.get("/api/v1/tasks").raw().body().contains("resync a and resync b"));
@@ -379,12 +379,12 @@ class ImportApiTest {
                     return Long.MAX_VALUE;
                 };
 
-        assertImported(runImport(exports.write(Exports.Format.PROXMOX)));
+        assertImported(runImport(exportWriter.write(Exports.Format.PROXMOX)));
     }
 
     @Test
     void refusesWrongChecksum() throws IOException {
-        var ovf = exports.write(Exports.Format.OVF);
+        var ovf = exportWriter.write(Exports.Format.OVF);
         Files.writeString(ovf.resolveSibling("vm.mf"), "SHA1(disk.vmdk.gz)= " + "0".repeat(40));
 
         assertRefused(ovf, "disk.vmdk.gz does not match its SHA-1 checksum");
@@ -393,15 +393,15 @@ class ImportApiTest {
     @ParameterizedTest
     @CsvSource({"VMX, base.vmdk", "HYPER_V, Virtual Hard Disks/c.vhdx", "LIBVIRT, base.qcow2"})
     void refusesMissingParentDisk(Exports.Format format, String parent) throws IOException {
-        var path = exports.write(format);
-        Files.delete(exports.directory().resolve(parent));
+        var path = exportWriter.write(format);
+        Files.delete(exportWriter.directory().resolve(parent));
 
         assertRefused(path, "The parent disk", Path.of(parent).getFileName().toString());
     }
 
     @Test
-    void refusesCheckpointWithMismatchedParent() throws IOException {
-        var path = exports.write(Exports.Format.HYPER_V);
+    void refusesHyperVCheckpointWithMismatchedParent() throws IOException {
+        var path = exportWriter.write(Exports.Format.HYPER_V);
         Exports.runQemuImg(
                 "create",
                 "-f",
@@ -414,13 +414,13 @@ class ImportApiTest {
 
     @Test
     void refusesExtentOrParentOutsideDirectory() throws IOException {
-        var vmx = exports.write(Exports.Format.VMX);
+        var vmx = exportWriter.write(Exports.Format.VMX);
         var base = vmx.resolveSibling("base.vmdk");
         Files.writeString(
-                base, Files.readString(base).replace("base-flat.vmdk", exports.disk().toString()));
-        assertRefused(vmx, exports.disk().toString(), "not a regular file inside");
+                base, Files.readString(base).replace("base-flat.vmdk", exportWriter.disk().toString()));
+        assertRefused(vmx, exportWriter.disk().toString(), "not a regular file inside");
 
-        var xml = exports.write(Exports.Format.LIBVIRT);
+        var xml = exportWriter.write(Exports.Format.LIBVIRT);
         Exports.runQemuImg(
                 "rebase",
                 "-u",
@@ -434,7 +434,7 @@ class ImportApiTest {
 
     @Test
     void treatsImageHeaderInRawDiskAsData() throws IOException {
-        var configFile = exports.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(Exports.Format.PROXMOX);
         var rawDisk = configFile.resolveSibling("vm-100-disk-0.raw");
         Exports.runQemuImg(
                 "create", "-f", "qcow2", "-F", "raw", "-b", "100.conf", rawDisk.toString(), "12M");
@@ -449,44 +449,44 @@ class ImportApiTest {
 
     @Test
     void refusesDiskWhoseUnpackedSizeExceedsFreeSpace() throws IOException {
-        Files.write(exports.disk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
+        Files.write(exportWriter.disk(), "x".repeat(64 * MIB).getBytes(StandardCharsets.US_ASCII));
         freeSpace = _ -> (1L << 30) + 32 * MIB;
-        assertRefused(exports.write(Exports.Format.OVA), "need 64 MiB", "Free up space");
+        assertRefused(exportWriter.write(Exports.Format.OVA), "need 64 MiB", "Free up space");
 
         // An XVA's size is unknown until it is unpacked.
         freeSpace = path -> path.toFile().list().length == 0 ? 2L << 30 : 0;
-        assertRefused(exports.write(Exports.Format.XVA), "not completely unpacked");
+        assertRefused(exportWriter.write(Exports.Format.XVA), "not completely unpacked");
     }
 
     @Test
     void refusesUnknownNetworkOrDuplicateNameBeforeCopying() throws IOException {
-        var configFile = exports.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(Exports.Format.PROXMOX);
 
-        var response = send("", configFile, "");
+        var response = postImport("", configFile, "");
         assertThat(response.status()).isEqualTo(422);
         assertThat(response.raw().body()).contains("LAN", "--network");
 
         node.createVm("web-server");
-        assertThat(send("", configFile, ", \"networks\": [\"br0\"]").status()).isEqualTo(409);
+        assertThat(postImport("", configFile, ", \"networks\": [\"br0\"]").status()).isEqualTo(409);
         assertThat(stagedFiles()).isEmpty();
     }
 
     @Test
     void dryRunCopiesNothingAndOnlyWarnsAboutMissingDisk() throws IOException {
-        var configFile = exports.write(Exports.Format.PROXMOX);
+        var configFile = exportWriter.write(Exports.Format.PROXMOX);
         Files.delete(configFile.resolveSibling("vm-100-disk-0.raw"));
 
-        var vm = send("?dryRun=true", configFile, ", \"networks\": [\"br0\"]").body().at("/vms/0");
+        var vm = postImport("?dryRun=true", configFile, ", \"networks\": [\"br0\"]").body().at("/vms/0");
 
-        assertThat(vm.at("/file/nics/0/mac").asText()).isEqualTo(exports.mac());
+        assertThat(vm.at("/file/nics/0/mac").asText()).isEqualTo(exportWriter.mac());
         assertThat(vm.path("warnings").toString()).contains("--disk virtio0=PATH");
         assertRefused(configFile, "--disk virtio0=PATH");
         assertThat(
-                        send(
+                        postImport(
                                         "",
                                         configFile,
                                         ", \"networks\": [\"br0\"], \"disks\": [\"virtio0=%s\"]"
-                                                .formatted(exports.disk()))
+                                                .formatted(exportWriter.disk()))
                                 .raw()
                                 .body())
                 .contains("\"done\":true");
@@ -494,16 +494,16 @@ class ImportApiTest {
 
     @Test
     void removesUnreferencedFilesAfterGracePeriod() throws IOException {
-        runImport(exports.write(Exports.Format.PROXMOX));
+        runImport(exportWriter.write(Exports.Format.PROXMOX));
         var referencedFiles = List.of(stagedFiles().getFirst().toString());
         long laterNanos = 2 * ImportStagingArea.CLEANUP_GRACE_PERIOD.toNanos();
 
-        staging.sweep(() -> referencedFiles, 0);
-        staging.sweep(() -> referencedFiles, laterNanos);
-        staging.sweep(List::of, laterNanos);
+        staging.deleteUnneededDirectories(() -> referencedFiles, 0);
+        staging.deleteUnneededDirectories(() -> referencedFiles, laterNanos);
+        staging.deleteUnneededDirectories(List::of, laterNanos);
         assertThat(stagedFiles()).hasSize(1);
 
-        staging.sweep(List::of, 2 * laterNanos);
+        staging.deleteUnneededDirectories(List::of, 2 * laterNanos);
         assertThat(stagedFiles()).isEmpty();
     }
 }

@@ -38,7 +38,7 @@ class EncryptedJoinTest {
     private final TestNode node = new TestNode();
     private final ActorSystem<Void> system = ActorSystem.create(Behaviors.empty(), "join-port");
     private final HttpClient client =
-            HttpClient.newBuilder().sslContext(ClientTls.pinnedTo(Optional.empty())).build();
+            HttpClient.newBuilder().sslContext(ClientTls.pinnedToIfPresent(Optional.empty())).build();
 
     @TempDir private Path directory;
     private int port;
@@ -47,7 +47,7 @@ class EncryptedJoinTest {
 
     @BeforeEach
     void setUp() throws IOException {
-        node.cluster.initMembership();
+        node.cluster.enableDynamicMembership();
         var certificate =
                 SelfSignedCertificate.loadOrCreate(directory, "alpha", "127.0.0.1", Instant.now());
         port =
@@ -60,8 +60,8 @@ class EncryptedJoinTest {
                         .toCompletableFuture()
                         .join();
         submit(new EncryptionInput.SetEnabled(true));
-        submit(publishKey(FakeCluster.ALPHA, "10.0.0.11", 'C'));
-        submit(publishKey(REMOVED_NODE, "10.0.0.19", 'D'));
+        submit(publishKeyInput(FakeCluster.ALPHA, "10.0.0.11", 'C'));
+        submit(publishKeyInput(REMOVED_NODE, "10.0.0.19", 'D'));
     }
 
     @AfterEach
@@ -77,13 +77,13 @@ class EncryptedJoinTest {
                 .isCompleted();
     }
 
-    private static EncryptionInput publishKey(ServerName name, String address, char keyCharacter) {
+    private static EncryptionInput publishKeyInput(ServerName name, String address, char keyCharacter) {
         return new EncryptionInput.PublishKey(
                 new NodeKey(
                         name, address, String.valueOf(keyCharacter).repeat(43) + "=", true, true));
     }
 
-    private String issueToken() {
+    private String issueJoinToken() {
         return node.post("/api/v1/servers").body().path("token").asText();
     }
 
@@ -109,7 +109,7 @@ class EncryptedJoinTest {
 
     @Test
     void replayedTokenCannotReplaceKeyOfJoinedNode() throws Exception {
-        var token = issueToken();
+        var token = issueJoinToken();
         assertThat(join(token, joinFields("10.0.0.12", KEY)).status()).isEqualTo(200);
 
         assertThat(join(token, joinFields("10.0.0.12", OTHER_KEY)).status()).isEqualTo(409);
@@ -123,7 +123,7 @@ class EncryptedJoinTest {
 
     @Test
     void rejectsJoinWithoutUsableKeyOrAddress() throws Exception {
-        var token = issueToken();
+        var token = issueJoinToken();
         for (var invalidFields :
                 List.of(
                         "\"address\": \"10.0.0.12\"",
@@ -148,7 +148,7 @@ class EncryptedJoinTest {
 
     @Test
     void suggestsRemediesWhenJoiningNodeLacksWireGuard() throws Exception {
-        var problem = join(issueToken(), "\"address\": \"10.0.0.12\"").body();
+        var problem = join(issueJoinToken(), "\"address\": \"10.0.0.12\"").body();
 
         assertThat(problem.path("detail").asText()).contains("no WireGuard");
         assertThat(problem.path("hint").asText())
@@ -158,7 +158,7 @@ class EncryptedJoinTest {
     @Test
     void joinResponseOmitsKeysOfRemovedNodes() throws Exception {
         var keys =
-                join(issueToken(), joinFields("10.0.0.12", KEY))
+                join(issueJoinToken(), joinFields("10.0.0.12", KEY))
                         .body()
                         .path("encryption")
                         .path("keys");

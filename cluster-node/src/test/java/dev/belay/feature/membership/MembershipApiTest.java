@@ -29,7 +29,7 @@ class MembershipApiTest {
 
     @Test
     void joinTokensAreUniqueAndNotStoredInPlaintext() {
-        node.cluster.initMembership();
+        node.cluster.enableDynamicMembership();
 
         var firstResponse = node.post("/api/v1/servers");
         var secondResponse = node.post("/api/v1/servers");
@@ -43,7 +43,7 @@ class MembershipApiTest {
 
     @Test
     void refusesToRemoveLastNodeOrUnknownNode() {
-        node.cluster.initMembership();
+        node.cluster.enableDynamicMembership();
 
         assertProblem(
                 node.send("DELETE", "/api/v1/servers/alpha", "", ""), 409, "conflict", "only node");

@@ -28,7 +28,7 @@ class ServerApiTest {
     }
 
     @Test
-    void reportsDisarmedStateUntilClusterIsArmed() {
+    void reportsFailoverAsDisarmedUntilEnabledAgain() {
         assertThat(node.get("/api/v1/disarm").body().toString())
                 .isEqualTo(
                         "{\"disarmed\":false,\"since\":null,\"until\":null,\"by\":null,\"reason\":null,\"leftSeconds\":null}");
@@ -65,8 +65,8 @@ class ServerApiTest {
                 "{\"forSeconds\": 60, \"reason\": \"\"} | reason: must not be empty",
                 "{\"forSeconds\": 60, \"reason\": \"x\", \"untill\": 1} | untill: unknown field"
             })
-    void rejectsInvalidDisarmRequestAndStaysArmed(String body, String detail) {
-        assertProblem(disarm(body), 422, "invalid-body", detail);
+    void rejectsInvalidDisarmRequestAndKeepsFailoverEnabled(String body, String expectedDetail) {
+        assertProblem(disarm(body), 422, "invalid-body", expectedDetail);
         assertThat(node.get("/api/v1/disarm").body().path("disarmed").asBoolean()).isFalse();
     }
 
@@ -155,7 +155,7 @@ class ServerApiTest {
         assertThat(response.status()).isEqualTo(202);
         assertThat(response.body().path("explanation").asText())
                 .contains("as soon as fencing is confirmed");
-        assertThat(node.cluster.alpha).isInstanceOf(ServerState.Fencing.class);
+        assertThat(node.cluster.alphaState).isInstanceOf(ServerState.Fencing.class);
     }
 
     @Test
@@ -165,18 +165,18 @@ class ServerApiTest {
                 409,
                 "conflict",
                 "not powered off");
-        assertThat(node.cluster.alpha).isInstanceOf(ServerState.Live.class);
+        assertThat(node.cluster.alphaState).isInstanceOf(ServerState.Live.class);
     }
 
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',
             value = {"{\"confirm\": \"beta\"} | but got 'beta'", "{} | confirm: missing"})
-    void powerOffConfirmationMustRepeatServerName(String body, String detail) {
+    void powerOffConfirmationMustRepeatServerName(String body, String expectedDetail) {
         node.cluster.isAlphaReachable = false;
 
-        assertProblem(confirmOff("alpha", body), 422, "invalid-body", detail);
-        assertThat(node.cluster.alpha).isInstanceOf(ServerState.Live.class);
+        assertProblem(confirmOff("alpha", body), 422, "invalid-body", expectedDetail);
+        assertThat(node.cluster.alphaState).isInstanceOf(ServerState.Live.class);
     }
 
     @Test

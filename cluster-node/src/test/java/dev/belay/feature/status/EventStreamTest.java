@@ -28,14 +28,14 @@ class EventStreamTest {
     }
 
     @Test
-    void deliversEachEventOnceAndInOrderDuringWrites() throws Exception {
+    void deliversEachEventOnceAndInOrderWhileMoreAreAppended() throws Exception {
         appendEvents(250);
         try (var client = new SseClient("/api/v1/events/stream?from=1", "")) {
-            client.awaitEvents(100);
+            client.awaitTotalEvents(100);
             appendEvents(250);
-            client.awaitEvents(500);
+            client.awaitTotalEvents(500);
 
-            assertThat(client.ids).isEqualTo(LongStream.rangeClosed(1, 500).boxed().toList());
+            assertThat(client.eventIds).isEqualTo(LongStream.rangeClosed(1, 500).boxed().toList());
         }
     }
 
@@ -44,17 +44,17 @@ class EventStreamTest {
         appendEvents(10);
         List<Long> receivedIds;
         try (var client = new SseClient("/api/v1/events/stream?from=1", "")) {
-            client.awaitEvents(10);
-            receivedIds = new ArrayList<>(client.ids);
+            client.awaitTotalEvents(10);
+            receivedIds = new ArrayList<>(client.eventIds);
         }
         appendEvents(10);
         // Reconnect like a browser, with the original URL and the last received ID.
         try (var client =
                 new SseClient("/api/v1/events/stream?from=1", "" + receivedIds.getLast())) {
-            client.awaitEvents(10);
+            client.awaitTotalEvents(10);
             appendEvents(5);
-            client.awaitEvents(15);
-            receivedIds.addAll(client.ids);
+            client.awaitTotalEvents(15);
+            receivedIds.addAll(client.eventIds);
         }
 
         assertThat(receivedIds).isEqualTo(LongStream.rangeClosed(1, 25).boxed().toList());
@@ -68,22 +68,22 @@ class EventStreamTest {
                     .atMost(Duration.ofSeconds(60))
                     .until(() -> client.heartbeatCount() > 0);
             appendEvents(1);
-            client.awaitEvents(1);
+            client.awaitTotalEvents(1);
 
-            assertThat(client.ids).containsExactly(4L);
+            assertThat(client.eventIds).containsExactly(4L);
         }
     }
 
     @Test
     void filtersEventsByVmName() throws Exception {
         appendEvents(2);
-        node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START));
+        node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START_TIME));
         appendEvents(2);
-        node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START));
+        node.cluster.feed.append("vm|db", new VmEvent.VmStopped(FakeCluster.START_TIME));
         try (var client = new SseClient("/api/v1/events/stream?from=1&name=db", "")) {
-            client.awaitEvents(2);
+            client.awaitTotalEvents(2);
 
-            assertThat(client.ids).containsExactly(3L, 6L);
+            assertThat(client.eventIds).containsExactly(3L, 6L);
         }
     }
 
@@ -114,8 +114,8 @@ class EventStreamTest {
         }
         appendEvents(2000);
         for (var client : clients) {
-            client.awaitEvents(2000);
-            assertThat(client.ids).isEqualTo(LongStream.rangeClosed(1, 2000).boxed().toList());
+            client.awaitTotalEvents(2000);
+            assertThat(client.eventIds).isEqualTo(LongStream.rangeClosed(1, 2000).boxed().toList());
             client.close();
         }
         unreadResponse.body().close();
@@ -123,12 +123,12 @@ class EventStreamTest {
 
     private void appendEvents(int count) {
         for (int i = 0; i < count; i++) {
-            node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START));
+            node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START_TIME));
         }
     }
 
     private final class SseClient implements AutoCloseable {
-        final List<Long> ids = Collections.synchronizedList(new ArrayList<>());
+        final List<Long> eventIds = Collections.synchronizedList(new ArrayList<>());
         private final List<String> lines = Collections.synchronizedList(new ArrayList<>());
         private final java.io.InputStream body;
         private final CompletableFuture<Void> readTask;
@@ -158,7 +158,7 @@ class EventStreamTest {
                     // A standard SSE client would treat an empty data line as a message.
                     assertThat(line).isNotEqualTo("data:");
                     if (line.startsWith("id:")) {
-                        ids.add(Long.parseLong(line.substring(3).strip()));
+                        eventIds.add(Long.parseLong(line.substring(3).strip()));
                     }
                 }
             } catch (java.io.IOException e) {
@@ -166,8 +166,8 @@ class EventStreamTest {
             }
         }
 
-        void awaitEvents(int count) {
-            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> ids.size() >= count);
+        void awaitTotalEvents(int count) {
+            Awaitility.await().atMost(Duration.ofSeconds(30)).until(() -> eventIds.size() >= count);
         }
 
         long heartbeatCount() {

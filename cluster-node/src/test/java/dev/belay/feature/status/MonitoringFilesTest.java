@@ -33,7 +33,7 @@ class MonitoringFilesTest {
      * Returns the names of all exported metrics. Some metrics appear only after a failover or an
      * uplink failure, so this method triggers both.
      */
-    private Set<String> exportedMetrics() {
+    private Set<String> triggerFailuresAndListMetrics() {
         node.createVm("web");
         node.cluster.failOverFromAlpha(new VmName("web"));
         node.cluster.failAlphaUplink();
@@ -46,7 +46,7 @@ class MonitoringFilesTest {
                 .collect(Collectors.toSet());
     }
 
-    private static List<String> expressions(JsonNode file) {
+    private static List<String> promQlExpressions(JsonNode file) {
         return file.findValuesAsText("expr");
     }
 
@@ -57,7 +57,7 @@ class MonitoringFilesTest {
                         .map(match -> match.group())
                         .toList();
         assertThat(usedMetrics).hasSizeGreaterThanOrEqualTo(expressions.size());
-        assertThat(exportedMetrics()).containsAll(usedMetrics);
+        assertThat(triggerFailuresAndListMetrics()).containsAll(usedMetrics);
     }
 
     @Test
@@ -69,8 +69,8 @@ class MonitoringFilesTest {
                                         PACKAGE_DIRECTORY.resolve("belay-dashboard.json")));
 
         assertThat(dashboard.path("panels").findValuesAsText("title")).doesNotHaveDuplicates();
-        assertThat(expressions(dashboard)).hasSameSizeAs(dashboard.path("panels"));
-        assertMetricsExported(expressions(dashboard));
+        assertThat(promQlExpressions(dashboard)).hasSameSizeAs(dashboard.path("panels"));
+        assertMetricsExported(promQlExpressions(dashboard));
     }
 
     @Test
@@ -79,7 +79,7 @@ class MonitoringFilesTest {
                 new YAMLMapper()
                         .readTree(Files.readString(PACKAGE_DIRECTORY.resolve("belay-alerts.yaml")));
 
-        assertThat(rules.findValuesAsText("alert")).hasSameSizeAs(expressions(rules)).isNotEmpty();
-        assertMetricsExported(expressions(rules));
+        assertThat(rules.findValuesAsText("alert")).hasSameSizeAs(promQlExpressions(rules)).isNotEmpty();
+        assertMetricsExported(promQlExpressions(rules));
     }
 }

@@ -106,7 +106,7 @@ class OverviewApiTest {
                 "POST",
                 "/api/v1/vms",
                 "application/json",
-                TestNode.spec("web")
+                TestNode.validVmSpec("web")
                         .replace("\"nics\"", "\"placement\": {\"only\": [\"alpha\"]}, \"nics\""));
 
         assertProblem(node.post("/api/v1/servers/alpha/drill"), 409, "conflict", "web stays down");
@@ -121,7 +121,7 @@ class OverviewApiTest {
                         new BufferedReader(new InputStreamReader(body, StandardCharsets.UTF_8))) {
             var firstMessage = nextDataLine(reader);
             assertThat(nextDataLine(reader)).as("heartbeat").isEqualTo(firstMessage);
-            node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START));
+            node.cluster.feed.append("vm|web", new VmEvent.VmStopped(FakeCluster.START_TIME));
             assertThat(nextDataLine(reader))
                     .isNotEqualTo(firstMessage)
                     .contains("\"current\":true");

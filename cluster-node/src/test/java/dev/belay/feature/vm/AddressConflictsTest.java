@@ -16,16 +16,16 @@ class AddressConflictsTest {
 
     @Test
     void warnsAboutConflictsOnlyOnSameBridge() {
-        assertThat(warnings(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.7")))
+        assertThat(conflictsWithWeb(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.7")))
                 .singleElement()
                 .asString()
                 .contains("VM 'web'", "192.0.2.7");
-        assertThat(warnings(vm("two", "br1", "52:54:00:00:00:01", "192.0.2.7"))).isEmpty();
-        assertThat(warnings(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.8"))).isEmpty();
-        assertThat(warnings(WEB)).as("a VM does not conflict with itself").isEmpty();
+        assertThat(conflictsWithWeb(vm("two", "br1", "52:54:00:00:00:01", "192.0.2.7"))).isEmpty();
+        assertThat(conflictsWithWeb(vm("two", "br0", "52:54:00:00:00:02", "192.0.2.8"))).isEmpty();
+        assertThat(conflictsWithWeb(WEB)).as("a VM does not conflict with itself").isEmpty();
     }
 
-    private static List<String> warnings(VmSpec spec) {
+    private static List<String> conflictsWithWeb(VmSpec spec) {
         return AddressConflicts.warnings(spec, Stream.of(WEB), Caller.ROOT);
     }
 

@@ -2,7 +2,7 @@ package dev.belay.feature.vm;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -11,7 +11,7 @@ import dev.belay.feature.vm.ConsoleSelection.Console;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -35,7 +35,7 @@ class ConsoleSelectionTest {
                     .vm();
 
     private static Optional<Console> select(VmState.Present vm, Map<ServerName, ConsoleLog> logs) {
-        return ConsoleSelection.newest(logs, RunRights.current(vm).map(RunRight::server));
+        return ConsoleSelection.select(logs, ReplicaIds.current(vm).map(ReplicaId::server));
     }
 
     @Test
@@ -45,7 +45,7 @@ class ConsoleSelectionTest {
                         ALPHA, new ConsoleLog(new Epoch(1), "first"),
                         BRAVO, new ConsoleLog(new Epoch(2), "second copy"));
         var runningVm =
-                new VmState.Running(VM, new RunRight(WEB, new Epoch(1), ALPHA, new Incarnation(1)));
+                new VmState.Running(VM, new ReplicaId(WEB, new Epoch(1), ALPHA, new Incarnation(1)));
 
         assertThat(select(runningVm, logs)).hasValue(new Console(ALPHA, "first"));
         assertThat(select(new VmState.Stopped(VM), logs))

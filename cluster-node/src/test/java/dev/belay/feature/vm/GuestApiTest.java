@@ -33,7 +33,7 @@ class GuestApiTest {
     @BeforeEach
     void start() {
         node = new TestNode();
-        node.cluster.guestOutput = Optional.of("login: ");
+        node.cluster.streamOutput = Optional.of("login: ");
         var spec = "{name: web, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: 64}]}";
         assertThat(node.send("POST", "/api/v1/vms", "application/yaml", spec).status())
                 .isEqualTo(201);
@@ -58,16 +58,16 @@ class GuestApiTest {
         }
     }
 
-    private WebSocket openWebSocket(String path, RecordingListener listener, String... header)
+    private WebSocket openWebSocket(String path, RecordingListener listener, String... headerNameAndValue)
             throws Exception {
         var builder = client.newWebSocketBuilder();
-        if (header.length > 0) {
-            builder.header(header[0], header[1]);
+        if (headerNameAndValue.length > 0) {
+            builder.header(headerNameAndValue[0], headerNameAndValue[1]);
         }
-        var address =
+        var webSocketUri =
                 URI.create(
                         node.uri().resolve(VM_PATH + path).toString().replaceFirst("^http", "ws"));
-        return builder.buildAsync(address, listener).get();
+        return builder.buildAsync(webSocketUri, listener).get();
     }
 
     @Test
@@ -111,14 +111,14 @@ class GuestApiTest {
     /** The specification in the backup directory must be sufficient to recreate the VM. */
     @Test
     void backupStreamsProgressAndStoresValidSpec() {
-        node.cluster.guestOutput = Optional.of("{\"done\":true}\n");
+        node.cluster.streamOutput = Optional.of("{\"done\":true}\n");
 
         var response = node.post(VM_PATH + "/backup?to=/backup&keep=7");
 
         assertThat(response.status()).isEqualTo(200);
         assertThat(response.raw().body()).isEqualTo("{\"done\":true}\n");
-        var parameters = node.cluster.lastBackup.orElseThrow();
-        assertThat(parameters.keep()).isEqualTo(7);
+        var parameters = node.cluster.lastBackupParameters.orElseThrow();
+        assertThat(parameters.keepCount()).isEqualTo(7);
         assertThat(parameters.directory()).matches("/backup/web-\\d{8}-\\d{6}");
         assertThat(SpecParser.parse(parameters.specification(), DocumentParser.Syntax.JSON))
                 .isInstanceOfSatisfying(
@@ -138,7 +138,7 @@ class GuestApiTest {
 
     @Test
     void reportsWhyGuestIsUnavailable() {
-        node.cluster.guestOutput = Optional.empty();
+        node.cluster.streamOutput = Optional.empty();
 
         var response = node.get(VM_PATH + "/screenshot");
 

@@ -32,7 +32,7 @@ class HardwareApiTest {
     private final TestNode node = new TestNode();
 
     @BeforeEach
-    void finishClusterUpdate() {
+    void finishClusterUpgrade() {
         node.cluster.finishUpgrade();
     }
 
@@ -41,24 +41,24 @@ class HardwareApiTest {
         node.close();
     }
 
-    private TestNode.Response send(String method, String path, String fields) {
+    private TestNode.Response sendSpec(String method, String path, String extraFields) {
         return node.send(
                 method,
                 path,
                 "application/yaml",
                 "{name: web, memoryMiB: 64, disks: [{name: root, kind: mirrored, sizeMiB: 8}]%s}"
-                        .formatted(fields));
+                        .formatted(extraFields));
     }
 
-    private JsonNode create(String fields) {
-        var response = send("POST", "/api/v1/vms?start=false", fields);
+    private JsonNode createStoppedVm(String extraFields) {
+        var response = sendSpec("POST", "/api/v1/vms?start=false", extraFields);
         assertThat(response.status()).as(response.raw().body()).isEqualTo(201);
         return response.body();
     }
 
     @Test
     void warnsAboutDuplicateUuid() {
-        var uuid = create("").path("uuid").asText();
+        var uuid = createStoppedVm("").path("uuid").asText();
 
         var duplicate =
                 node.send(
@@ -74,7 +74,7 @@ class HardwareApiTest {
 
     @Test
     void newVmGetsCpuLevelAndUuidAndRngDevice() {
-        var vm = create("");
+        var vm = createStoppedVm("");
 
         assertThat(vm.path("cpu").asText()).startsWith("x86-64-v");
         assertThat(vm.path("uuid").asText()).hasSize(36);
@@ -86,7 +86,7 @@ class HardwareApiTest {
     void newWindowsVmGetsTpmAndFreshGenerationId() {
         var oldGenerationId = "11111111-2222-3333-4444-555555555555";
 
-        var vm = create(WINDOWS_FIELDS + ", generationId: " + oldGenerationId);
+        var vm = createStoppedVm(WINDOWS_FIELDS + ", generationId: " + oldGenerationId);
 
         assertThat(vm.at("/disks/1/name").asText()).isEqualTo("tpm-state");
         assertThat(vm.path("generationId").asText()).hasSize(36).isNotEqualTo(oldGenerationId);
@@ -107,26 +107,26 @@ class HardwareApiTest {
                                                 "raw",
                                                 8)));
 
-        node.send("POST", "/api/v1/vms", "application/json", SpecFields.of(legacySpec).toString());
+        node.send("POST", "/api/v1/vms", "application/json", SpecFields.toJson(legacySpec).toString());
 
-        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
+        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.UNSPECIFIED);
     }
 
     @Test
     void cpuAutoKeepsExistingCpuLevel() {
-        create(", cpu: x86-64-v3");
+        createStoppedVm(", cpu: x86-64-v3");
 
-        assertThat(send("PUT", WEB_PATH, ", cpu: auto").body().path("cpu").asText())
+        assertThat(sendSpec("PUT", WEB_PATH, ", cpu: auto").body().path("cpu").asText())
                 .isEqualTo("x86-64-v3");
     }
 
     @Test
     void specWithoutHardwareFieldsChangesNothing() {
-        create(WINDOWS_FIELDS);
+        createStoppedVm(WINDOWS_FIELDS);
         var originalSpec = node.cluster.vms().getFirst().vm().spec();
 
-        assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS).status()).isEqualTo(202);
-        assertThat(send("POST", "/api/v1/vms?ifMissing=true", WINDOWS_FIELDS).status())
+        assertThat(sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS).status()).isEqualTo(202);
+        assertThat(sendSpec("POST", "/api/v1/vms?ifMissing=true", WINDOWS_FIELDS).status())
                 .isEqualTo(200);
         assertThat(
                         node.send(
@@ -142,51 +142,51 @@ class HardwareApiTest {
 
     @Test
     void legacyVmGetsNewHardwareOnlyOnRequest() {
-        create(WINDOWS_FIELDS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
+        createStoppedVm(WINDOWS_FIELDS + ", cpu: none, uuid: none, rng: no, tpm: no, generationId: none");
 
-        send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpus: 2");
-        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.LEGACY);
+        sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpus: 2");
+        assertThat(node.cluster.vms().getFirst().vm().spec().hardware()).isEqualTo(Hardware.UNSPECIFIED);
 
         var changedVm =
-                send("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes").body();
+                sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", cpu: auto, uuid: auto, tpm: yes").body();
         assertThat(changedVm.path("cpu").asText()).startsWith("x86-64-v");
         assertThat(changedVm.path("uuid").asText()).hasSize(36);
         assertThat(changedVm.path("disks")).hasSize(2);
-        assertThat(send("PUT", WEB_PATH, WINDOWS_FIELDS + ", tpm: no").body().path("disks"))
+        assertThat(sendSpec("PUT", WEB_PATH, WINDOWS_FIELDS + ", tpm: no").body().path("disks"))
                 .hasSize(1);
     }
 
     @Test
     void cpuFlagsAreKeptUntilExplicitlyRemoved() {
-        var vm = create(", cpu: \"EPYC,+pdpe1gb,+ibpb\"");
+        var vm = createStoppedVm(", cpu: \"EPYC,+pdpe1gb,+ibpb\"");
 
         assertThat(vm.path("cpu").asText()).isEqualTo("EPYC");
-        assertThat(send("PUT", WEB_PATH, "").body().path("cpuFlags"))
+        assertThat(sendSpec("PUT", WEB_PATH, "").body().path("cpuFlags"))
                 .map(JsonNode::asText)
                 .containsExactly("ibpb", "pdpe1gb");
-        assertThat(send("PUT", WEB_PATH, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
+        assertThat(sendSpec("PUT", WEB_PATH, ", cpuFlags: none").body().has("cpuFlags")).isFalse();
     }
 
     @Test
     void nicKeepsMacAndSlotAcrossSpecUpdates() {
-        var mac = create(", nics: [{bridge: br0}, {bridge: br1}]").at("/nics/1/mac").asText();
+        var mac = createStoppedVm(", nics: [{bridge: br0}, {bridge: br1}]").at("/nics/1/mac").asText();
         var nicFields = ", nics: [{bridge: br1}]";
 
-        var changedVm = send("PUT", WEB_PATH, nicFields).body();
+        var changedVm = sendSpec("PUT", WEB_PATH, nicFields).body();
 
         assertThat(changedVm.at("/nics/0/mac").asText())
                 .isEqualTo(mac)
                 .isEqualTo(NicAddresses.generateMac(new VmName("web"), 1));
         assertThat(changedVm.at("/nics/0/slot").asInt()).isEqualTo(1);
-        assertThat(send("POST", "/api/v1/vms?ifMissing=true", nicFields).status()).isEqualTo(200);
+        assertThat(sendSpec("POST", "/api/v1/vms?ifMissing=true", nicFields).status()).isEqualTo(200);
         assertThat(
                         node.send("PUT", WEB_PATH, "application/json", changedVm.toString())
                                 .body()
                                 .path("nics"))
                 .isEqualTo(changedVm.path("nics"));
 
-        var clone = SpecFields.of(node.cluster.vms().getFirst().vm().spec());
-        BackupDirectory.rename(clone, "clone", false);
+        var clone = SpecFields.toJson(node.cluster.vms().getFirst().vm().spec());
+        BackupDirectory.renameVmInSpec(clone, "clone", false);
         var nic =
                 node.send("POST", "/api/v1/vms", "application/json", clone.toString())
                         .body()
@@ -197,7 +197,7 @@ class HardwareApiTest {
 
     @Test
     void bootOrderIsEditableAndOneTimeBootIsNotPersisted() {
-        create(", cdroms: [{name: rescue, image: /srv/rescue.iso}, {name: empty}]");
+        createStoppedVm(", cdroms: [{name: rescue, image: /srv/rescue.iso}, {name: empty}]");
 
         assertThat(
                         node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [empty]")
@@ -206,11 +206,11 @@ class HardwareApiTest {
                 .map(JsonNode::asText)
                 .containsExactly("empty", "root");
         var originalSpec = node.cluster.vms().getFirst().vm().spec();
-        assertThat(startFrom("empty").raw().body()).contains("with an ISO: rescue");
-        assertThat(startFrom("rescue").status()).isEqualTo(202);
+        assertThat(bootOnceFrom("empty").raw().body()).contains("with an ISO: rescue");
+        assertThat(bootOnceFrom("rescue").status()).isEqualTo(202);
 
         assertThat(node.cluster.vms().getFirst().vm().spec()).isEqualTo(originalSpec);
-        assertThat(startFrom("rescue").raw().body()).contains("must be stopped");
+        assertThat(bootOnceFrom("rescue").raw().body()).contains("must be stopped");
         assertThat(
                         node.send("PATCH", WEB_PATH, "application/yaml", "bootOrder: [root]")
                                 .raw()
@@ -219,23 +219,23 @@ class HardwareApiTest {
     }
 
     @Test
-    void refusesToLeaveGapInNicSlotsDuringClusterUpdate() {
-        node.cluster.version = 3;
-        node.cluster.isUpdating = true;
-        create(", nics: [{bridge: br0}]");
+    void refusesToLeaveGapInNicSlotsDuringClusterUpgrade() {
+        node.cluster.clusterVersion = 3;
+        node.cluster.isUpgrading = true;
+        createStoppedVm(", nics: [{bridge: br0}]");
 
-        assertThat(send("PUT", WEB_PATH, ", nics: [{bridge: br0}, {bridge: br1}]").status())
+        assertThat(sendSpec("PUT", WEB_PATH, ", nics: [{bridge: br0}, {bridge: br1}]").status())
                 .isEqualTo(202);
-        var refusal = send("PUT", WEB_PATH, ", nics: [{bridge: br1}]");
+        var refusal = sendSpec("PUT", WEB_PATH, ", nics: [{bridge: br1}]");
 
         assertThat(refusal.status()).isEqualTo(409);
         assertThat(refusal.raw().body()).contains("device slots", "update is final");
-        assertThat(send("PUT", WEB_PATH, ", nics: [{bridge: br0}]").status()).isEqualTo(202);
+        assertThat(sendSpec("PUT", WEB_PATH, ", nics: [{bridge: br0}]").status()).isEqualTo(202);
     }
 
     @Test
-    void readsOlderManifestThatLacksSlotsAndCpuFlags() throws IOException {
-        create("");
+    void readsStoredSpecWithoutSlotsAndCpuFlags() throws IOException {
+        createStoppedVm("");
         var spec = node.cluster.vms().getFirst().vm().spec();
         ObjectNode storedJson = StoredJson.MAPPER.valueToTree(spec);
         storedJson.remove(List.of("slots", "bootOrder", "bootOnce"));
@@ -245,7 +245,7 @@ class HardwareApiTest {
                 .isEqualTo(spec);
     }
 
-    private TestNode.Response startFrom(String drive) {
+    private TestNode.Response bootOnceFrom(String drive) {
         return node.send("POST", WEB_PATH + "/start?bootFrom=" + drive, "application/json", "");
     }
 
@@ -269,7 +269,7 @@ class HardwareApiTest {
                     nics: [{bridge: br0, ipv6: "fd00::1"}]   | held
                     """)
     void rejectsInvalidValueAndDescribesValidValues(String field, String expected) {
-        var response = send("POST", "/api/v1/vms", ", " + field);
+        var response = sendSpec("POST", "/api/v1/vms", ", " + field);
 
         assertThat(response.status()).isEqualTo(422);
         assertThat(response.raw().body()).contains(expected);

@@ -7,7 +7,7 @@ import dev.belay.http.ExceptionMapper;
 import dev.belay.http.Problem;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.concurrent.CompletableFuture;
@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 class VerifyResourceTest {
     @Test
     void timeoutErrorMentionsServerRatherThanQuorum() {
-        var mirrorRunRight =
-                new RunRight(
+        var mirror =
+                new ReplicaId(
                         new VmName("web"),
                         new Epoch(2),
                         new ServerName("bravo"),
@@ -26,7 +26,7 @@ class VerifyResourceTest {
         var thrown =
                 catchThrowable(() ->
                         VerifyResource.awaitServerReply(
-                                mirrorRunRight,
+                                mirror,
                                 CompletableFuture.failedFuture(new TimeoutException())));
 
         var problem = ExceptionMapper.toProblem(thrown, "verify");

@@ -37,7 +37,7 @@ class VmCreationTest {
                         "POST",
                         "/api/v1/vms?ifMissing=true",
                         "application/json",
-                        TestNode.spec("web").replace("128", "256").replace("br0", "br1"));
+                        TestNode.validVmSpec("web").replace("128", "256").replace("br0", "br1"));
         assertProblem(
                 conflictResponse,
                 409,
@@ -49,11 +49,11 @@ class VmCreationTest {
     }
 
     @Test
-    void ifMissingParameterReturnsExistingVm() {
-        assertThat(create("?ifMissing=true", TestNode.spec("web")).status()).isEqualTo(201);
+    void conditionalCreateReturnsExistingVm() {
+        assertThat(create("?ifMissing=true", TestNode.validVmSpec("web")).status()).isEqualTo(201);
         node.send("POST", "/api/v1/vms/web/stop", "", "");
 
-        var repeatResponse = create("?ifMissing=true", TestNode.spec("web"));
+        var repeatResponse = create("?ifMissing=true", TestNode.validVmSpec("web"));
 
         assertThat(repeatResponse.status()).isEqualTo(200);
         assertThat(repeatResponse.body().path("state").asText()).isEqualTo("Stopped");
@@ -64,12 +64,12 @@ class VmCreationTest {
         var response =
                 create(
                         "",
-                        "%s\n---\n%s".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
+                        "%s\n---\n%s".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
         assertThat(response.status()).isEqualTo(201);
         assertThat(response.body()).hasSize(2);
         assertThat(response.body().findValuesAsText("state")).containsOnly("Running");
-        assertThat(node.cluster.requests)
+        assertThat(node.cluster.vmRequests)
                 .extracting(request -> WireNames.of(request.getClass()))
                 .containsExactly("Create", "Create", "Start", "Start");
     }
@@ -79,11 +79,11 @@ class VmCreationTest {
         var body =
                 "[%s, %s]"
                         .formatted(
-                                TestNode.spec("web"),
-                                specWithOtherAddress("db").replace("128", "9999"));
+                                TestNode.validVmSpec("web"),
+                                specWithOtherIp("db").replace("128", "9999"));
 
         assertProblem(create("", body), 422, "no-server-fits", "VM 'db': ");
-        assertThat(node.cluster.requests).isEmpty();
+        assertThat(node.cluster.vmRequests).isEmpty();
     }
 
     @Test
@@ -91,11 +91,11 @@ class VmCreationTest {
         node.cluster.rejectedVm = "db";
 
         var response =
-                create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
+                create("", "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
         assertProblem(response, 409, "conflict", "rolled back");
         assertThat(node.get("/api/v1/vms").body()).isEmpty();
-        assertThat(node.cluster.requests).noneMatch(VmInput.Start.class::isInstance);
+        assertThat(node.cluster.vmRequests).noneMatch(VmInput.Start.class::isInstance);
     }
 
     /**
@@ -109,11 +109,11 @@ class VmCreationTest {
         node.cluster.repliesToDrop.set(1);
 
         var response =
-                create("", "[%s, %s]".formatted(TestNode.spec("web"), specWithOtherAddress("db")));
+                create("", "[%s, %s]".formatted(TestNode.validVmSpec("web"), specWithOtherIp("db")));
 
         assertThat(response.body().path("detail").asText())
                 .contains("may not have created web", "before deleting");
-        assertThat(node.cluster.requests).noneMatch(VmInput.Delete.class::isInstance);
+        assertThat(node.cluster.vmRequests).noneMatch(VmInput.Delete.class::isInstance);
     }
 
     @Test
@@ -144,10 +144,10 @@ class VmCreationTest {
     @Test
     void rejectsMacAddressUsedByAnotherVm() {
         var nicFields = "\"bridge\": \"br0\", \"mac\": \"52:54:00:00:00:01\"";
-        create("", TestNode.spec("web").replace("\"bridge\": \"br0\"", nicFields));
+        create("", TestNode.validVmSpec("web").replace("\"bridge\": \"br0\"", nicFields));
 
         assertProblem(
-                create("", TestNode.spec("db").replace("\"bridge\": \"br0\"", nicFields)),
+                create("", TestNode.validVmSpec("db").replace("\"bridge\": \"br0\"", nicFields)),
                 422,
                 "invalid-spec",
                 "nics[0].mac: VM 'web'",
@@ -210,8 +210,8 @@ class VmCreationTest {
         assertProblem(create("", spec.replace("web", "shop")), 422, "invalid-spec", "VM 'web'");
     }
 
-    private static String specWithOtherAddress(String name) {
-        return TestNode.spec(name).replace("192.0.2.7", "192.0.2.8");
+    private static String specWithOtherIp(String name) {
+        return TestNode.validVmSpec(name).replace("192.0.2.7", "192.0.2.8");
     }
 
     private TestNode.Response create(String query, String body) {

@@ -37,7 +37,7 @@ class DamagedFilesTest {
 
     @TempDir Path dir;
 
-    private ImportMonitor monitor() {
+    private ImportMonitor newMonitor() {
         return new ImportMonitor(dir, _ -> Long.MAX_VALUE);
     }
 
@@ -58,15 +58,15 @@ class DamagedFilesTest {
     }
 
     private Path writeCheckpoint(Path before, Path after) throws IOException {
-        var child = dir.resolve("child.avhdx");
+        var checkpoint = dir.resolve("child.avhdx");
         VhdxWriter.writeCheckpoint(
-                child, Files.write(dir.resolve("parent.vhdx"), new byte[MIB]), before, after);
-        return child;
+                checkpoint, Files.write(dir.resolve("parent.vhdx"), new byte[MIB]), before, after);
+        return checkpoint;
     }
 
     private void applyCheckpoint(Path checkpoint, Path rawDisk) throws IOException {
         try (var channel = FileChannel.open(checkpoint);
-                var target = new RawDiskWriter(rawDisk, monitor())) {
+                var target = new RawDiskWriter(rawDisk, newMonitor())) {
             new VhdxReader(channel, "child").copyChanges(target::write, _ -> {});
         }
     }
@@ -76,13 +76,13 @@ class DamagedFilesTest {
         Files.deleteIfExists(rawDisk);
         XvaDiskExtractor.extract(
                 xva,
-                Map.of(TestVmDescriptions.XVA_DISK, new XvaDiskExtractor.Target(rawDisk, size)),
-                monitor(),
+                Map.of(TestVmDescriptions.XVA_DISK_REF, new XvaDiskExtractor.Target(rawDisk, size)),
+                newMonitor(),
                 _ -> {});
         return rawDisk;
     }
 
-    private Exports exports(Path disk) {
+    private Exports exportWriter(Path disk) {
         return new Exports(dir.resolve("export"), disk, "web", "52:54:00:00:00:01", false);
     }
 
@@ -107,7 +107,7 @@ class DamagedFilesTest {
                                 out -> out, GZIPOutputStream::new, ZstdCompressorOutputStream::new)
                         .get(variant);
 
-        var xva = exports(disk).writeXva(compression, variant == 1 ? ".checksum" : ".xxhash");
+        var xva = exportWriter(disk).writeXva(compression, variant == 1 ? ".checksum" : ".xxhash");
 
         assertThat(VmExport.open(xva).isXva()).isTrue();
         assertThat(Files.mismatch(extract(xva, 8 * MIB), disk)).isEqualTo(-1);
@@ -116,7 +116,7 @@ class DamagedFilesTest {
     @Test
     void readsOrRejectsDamagedCheckpointWithoutCrashing() throws IOException {
         var random = new Random(4);
-        var child =
+        var checkpoint =
                 writeCheckpoint(randomDisk("before", random, 4), randomDisk("after", random, 4));
         var structureOffsets =
                 List.of(
@@ -129,7 +129,7 @@ class DamagedFilesTest {
                         2 * MIB + 8 * 4096);
         int rejectedCount = 0;
         try (var channel =
-                FileChannel.open(child, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
+                FileChannel.open(checkpoint, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
             for (int round = 0; round < 10 * ROUNDS; round++) {
                 int position =
                         structureOffsets.get(random.nextInt(structureOffsets.size()))
@@ -143,7 +143,7 @@ class DamagedFilesTest {
                     var vhdx = new VhdxReader(channel, "child");
                     vhdx.copyChanges(
                             (offset, _, length) ->
-                                    assertThat(offset + length).isBetween(1L, vhdx.size()),
+                                    assertThat(offset + length).isBetween(1L, vhdx.diskSize()),
                             _ -> {});
                 } catch (ImportException _) {
                     rejectedCount++;
@@ -162,7 +162,7 @@ class DamagedFilesTest {
     void rejectsDamagedXvaUnlessDiskDataIsIntact() throws IOException {
         var random = new Random(5);
         var disk = randomDisk("disk", random, 3);
-        var xva = exports(disk).writeXva(out -> out, ".xxhash");
+        var xva = exportWriter(disk).writeXva(out -> out, ".xxhash");
         var original = Files.readAllBytes(xva);
         for (int round = 0; round < ROUNDS; round++) {
             var bytes =
@@ -178,7 +178,7 @@ class DamagedFilesTest {
                 assertThat(Files.mismatch(extract(xva, 3 * MIB), disk))
                         .as("round %d", round)
                         .isEqualTo(-1);
-                assertThat(TarArchives.members(xva).values())
+                assertThat(TarArchives.listFiles(xva).values())
                         .allMatch(member -> member.offset() + member.length() <= bytes.length);
             } catch (ImportException e) {
                 assertThat(e).hasMessageContaining("truncated or damaged");
@@ -189,7 +189,7 @@ class DamagedFilesTest {
     @Test
     void abortsStalledCopy() {
         assertThatThrownBy(() ->
-                        monitor()
+                        newMonitor()
                                 .supervise(
                                         Duration.ZERO,
                                         () -> {

@@ -27,7 +27,7 @@ class BackupTargetTest {
 
     @TempDir private Path target;
 
-    private Optional<String> checkMount(BackupTarget.Mount currentMount, ServerName server) {
+    private Optional<String> mountProblem(BackupTarget.Mount currentMount, ServerName server) {
         return BackupTarget.mountCheck(target, currentMount)
                 .checkMountUnchanged(
                         server,
@@ -56,17 +56,17 @@ class BackupTargetTest {
     @Test
     void rejectsUnmountedTargetEvenOnServerThatNeverUsedIt() {
         for (var server : List.of(ALPHA, BRAVO)) {
-            assertThat(checkMount(ROOT_MOUNT, server).orElseThrow())
+            assertThat(mountProblem(ROOT_MOUNT, server).orElseThrow())
                     .contains("has changed", "/dev/sdb1", "--accept-mount");
         }
     }
 
     @Test
-    void acceptsNewDeviceIfServerDiffersOrLastBackupIsPresent() throws IOException {
-        assertThat(checkMount(OTHER_DEVICE, ALPHA).orElseThrow()).contains("/dev/sdc1");
-        assertThat(checkMount(OTHER_DEVICE, BRAVO)).isEmpty();
+    void rejectsNewDeviceOnSameServerUnlessItHoldsLastBackup() throws IOException {
+        assertThat(mountProblem(OTHER_DEVICE, ALPHA).orElseThrow()).contains("/dev/sdc1");
+        assertThat(mountProblem(OTHER_DEVICE, BRAVO)).isEmpty();
         Files.createDirectory(target.resolve("last"));
-        assertThat(checkMount(OTHER_DEVICE, ALPHA)).isEmpty();
+        assertThat(mountProblem(OTHER_DEVICE, ALPHA)).isEmpty();
     }
 
     @Test

@@ -59,7 +59,7 @@ class RealBackupCopyTest {
      * Writes {@code blocks} to a new disk, backs up that disk, and asserts that the backup has the
      * same content.
      */
-    private BackupDirectory backUp(long size) throws IOException {
+    private BackupDirectory backUpAndVerify(long size) throws IOException {
         var settings = QemuLab.settings(dir, "copy", "BELAY_QEMU");
         var disk = dir.resolve("root.raw");
         Files.deleteIfExists(disk);
@@ -80,9 +80,9 @@ class RealBackupCopyTest {
         var writer =
                 new BackupWriter(
                         "web", parameters, Optional.of(TestBackups.context("a", "1", "manual")));
-        writer.assignSequence();
-        new BackupCopy(settings, writer, new ProgressStream(), () -> {})
-                .run(Map.of("root", RawDisk.file(disk)));
+        writer.assignSequenceNumber();
+        new BackupDiskCopier(settings, writer, new ProgressStream(), () -> {})
+                .run(Map.of("root", RawDisk.ofFile(disk)));
         writer.complete(0, _ -> {});
         var comparison =
                 Tool.of(
@@ -108,7 +108,7 @@ class RealBackupCopyTest {
             putRandomBlock(0, 512);
             putRandomBlock(size - 512, 512);
             putRandomBlock(random.nextLong(size), random.nextInt(1, 3_000_000));
-            assertThat(backUp(size).manifest().orElseThrow().parent().isPresent())
+            assertThat(backUpAndVerify(size).manifest().orElseThrow().parent().isPresent())
                     .isEqualTo(round > 0);
         }
     }
@@ -118,17 +118,17 @@ class RealBackupCopyTest {
     void incrementalBackupSkipsHoles() throws IOException {
         long size = 600L << 30;
         putRandomBlock(5 * MIB, 4096);
-        backUp(size);
-        assertThat(backUp(size).manifest().orElseThrow().unchanged()).isTrue();
+        backUpAndVerify(size);
+        assertThat(backUpAndVerify(size).manifest().orElseThrow().unchanged()).isTrue();
         putRandomBlock(size - MIB, 4096);
-        assertThat(backUp(size).manifest().orElseThrow().unchanged()).isFalse();
+        assertThat(backUpAndVerify(size).manifest().orElseThrow().unchanged()).isFalse();
     }
 
     @Test
-    void backupWaitsInQueueAndThenReportsBytes() throws IOException {
+    void backupWaitsInQueueAndThenReportsProgress() throws IOException {
         var queue = new BulkQueue();
         var occupiedSlots =
-                Stream.generate(() -> queue.enter(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {}))
+                Stream.generate(() -> queue.acquire(BulkQueue.Urgency.RESYNC, 0, "resyncs", _ -> {}))
                         .limit(2)
                         .toList();
         var disk = Files.writeString(dir.resolve("root.raw"), "x".repeat(8192));
@@ -142,7 +142,7 @@ class RealBackupCopyTest {
                                 DiskHistory.HAS_RUN),
                         Optional.empty());
         var source = new OfflineSource(Map.of("root", disk), 0, () -> {});
-        try (var backup =
+        try (var progress =
                 Backup.start(
                                 QemuLab.settings(dir, "copy", "BELAY_QEMU"),
                                 job,
@@ -151,10 +151,10 @@ class RealBackupCopyTest {
                                 RemovalGuard.NONE,
                                 () -> {})
                         .progressLines()) {
-            assertThat(backup.read()).asString().contains("waitingFor", "resyncs");
+            assertThat(progress.read()).asString().contains("waitingFor", "resyncs");
             occupiedSlots.forEach(BulkQueue.Slot::close);
             var output = new ByteArrayOutputStream();
-            for (var line = backup.read(); line.length > 0; line = backup.read()) {
+            for (var line = progress.read(); line.length > 0; line = progress.read()) {
                 output.write(line);
             }
             assertThat(output.toByteArray()).asString().contains("\"bytes\":8192", "\"done\":true");
@@ -163,13 +163,13 @@ class RealBackupCopyTest {
 
     @ParameterizedTest
     @ValueSource(ints = {0, 600_000})
-    void fallsBackToFullBackupWhenChainIsDamaged(int offset) throws IOException {
+    void fallsBackToFullBackupWhenPreviousBackupIsDamaged(int offset) throws IOException {
         putRandomBlock(0, 1_000_000);
-        try (var image = new RandomAccessFile(backUp(8 * MIB).path() + "/root.qcow2", "rw")) {
+        try (var image = new RandomAccessFile(backUpAndVerify(8 * MIB).path() + "/root.qcow2", "rw")) {
             image.seek(offset);
             image.writeLong(1);
         }
-        var manifest = backUp(8 * MIB).manifest().orElseThrow();
+        var manifest = backUpAndVerify(8 * MIB).manifest().orElseThrow();
         assertThat(manifest.parent()).isEmpty();
         assertThat(manifest.unchanged()).isFalse();
     }

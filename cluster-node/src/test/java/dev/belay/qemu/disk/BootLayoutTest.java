@@ -15,7 +15,7 @@ class BootLayoutTest {
     private final ByteBuffer disk =
             ByteBuffer.allocate(2048).order(ByteOrder.LITTLE_ENDIAN).putShort(510, (short) 0xAA55);
 
-    private ByteBuffer writeGpt() {
+    private ByteBuffer writeGptWithEfiPartition() {
         return disk.put(512, "EFI PART".getBytes(StandardCharsets.US_ASCII))
                 .putLong(584, 2)
                 .putInt(592, 128)
@@ -25,7 +25,7 @@ class BootLayoutTest {
     @Test
     void infersFirmwareFromPartitionTable() {
         assertThat(BootLayout.of(new byte[0])).isEqualTo(BootLayout.EITHER_OR_UNKNOWN);
-        assertThat(BootLayout.of(writeGpt().array())).isEqualTo(BootLayout.UEFI_ONLY);
+        assertThat(BootLayout.of(writeGptWithEfiPartition().array())).isEqualTo(BootLayout.UEFI_ONLY);
         assertThat(BootLayout.of(disk.put(0, (byte) 0xEB).array()))
                 .isEqualTo(BootLayout.PROBABLY_UEFI_ONLY);
         disk.put(1152, "Hah!IdontNeedEFI".getBytes(StandardCharsets.US_ASCII));
@@ -40,7 +40,7 @@ class BootLayoutTest {
     void toleratesCorruptPartitionTable() {
         var random = new Random(44);
         for (int round = 0; round < 300; round++) {
-            writeGpt()
+            writeGptWithEfiPartition()
                     .putLong(584, random.nextLong() >> random.nextInt(64))
                     .putInt(592, random.nextInt());
             assertThatCode(() -> BootLayout.of(disk.array())).doesNotThrowAnyException();

@@ -17,32 +17,32 @@ class BulkQueueTest {
     private final BulkQueue queue = new BulkQueue();
 
     @Test
-    void runsTwoJobsAtOnceAndDropsJobThatStopsWaiting() {
-        var firstSlot = start(Urgency.RESYNC, 0, "a");
-        start(Urgency.RESYNC, 0, "b");
+    void runsTwoJobsAtOnceAndRemovesAbortedJobFromQueue() {
+        var firstSlot = startOrThrow(Urgency.RESYNC, 0, "a");
+        startOrThrow(Urgency.RESYNC, 0, "b");
 
-        assertThatThrownBy(() -> start(Urgency.BACKGROUND, 900, "c")).hasMessage("a and b");
+        assertThatThrownBy(() -> startOrThrow(Urgency.BACKGROUND, 900, "c")).hasMessage("a and b");
 
         firstSlot.close();
-        start(Urgency.BACKGROUND, 0, "d");
-        assertThatThrownBy(() -> start(Urgency.BACKGROUND, 0, "e")).hasMessage("b and d");
+        startOrThrow(Urgency.BACKGROUND, 0, "d");
+        assertThatThrownBy(() -> startOrThrow(Urgency.BACKGROUND, 0, "e")).hasMessage("b and d");
     }
 
     @Test
     void moreImportantJobsGetUpToTwoExtraSlots() {
-        start(Urgency.BACKGROUND, 0, "a");
-        start(Urgency.BACKGROUND, 0, "b");
-        start(Urgency.BACKGROUND, 1, "c");
-        start(Urgency.RESYNC, 0, "d");
+        startOrThrow(Urgency.BACKGROUND, 0, "a");
+        startOrThrow(Urgency.BACKGROUND, 0, "b");
+        startOrThrow(Urgency.BACKGROUND, 1, "c");
+        startOrThrow(Urgency.RESYNC, 0, "d");
 
-        assertThatThrownBy(() -> start(Urgency.BACKGROUND, 2, "e"))
+        assertThatThrownBy(() -> startOrThrow(Urgency.BACKGROUND, 2, "e"))
                 .hasMessage("a and b and c and d");
     }
 
     @Test
     void waitingJobsStartByPriorityAndThenInOrderOfArrival() {
-        var runningSlot = start(Urgency.START, 0, "a");
-        start(Urgency.START, 0, "b");
+        var runningSlot = startOrThrow(Urgency.START, 0, "a");
+        startOrThrow(Urgency.START, 0, "b");
         var earlyJob = enqueue(1);
         var lateJob = enqueue(1);
         var highPriorityJob = enqueue(2);
@@ -62,18 +62,18 @@ class BulkQueueTest {
     @ParameterizedTest
     @CsvSource({"MIGRATION,1", "START,1", "RESYNC,1", "BACKGROUND,8"})
     void smallJobsNeitherWaitNorDelayOthers(Urgency urgency, long thresholdGiB) {
-        long large = thresholdGiB << 30;
-        Consumer<String> refuse =
-                running -> {
-                    throw new IllegalStateException(running);
+        long thresholdBytes = thresholdGiB << 30;
+        Consumer<String> failIfQueued =
+                runningJobs -> {
+                    throw new IllegalStateException(runningJobs);
                 };
-        queue.enterIfLarge(large - 1, urgency, 0, "small", refuse);
-        start(urgency, 0, "a");
-        start(urgency, 0, "b");
+        queue.acquireIfLarge(thresholdBytes - 1, urgency, 0, "small", failIfQueued);
+        startOrThrow(urgency, 0, "a");
+        startOrThrow(urgency, 0, "b");
 
-        queue.enterIfLarge(large - 1, urgency, 0, "small", refuse).close();
+        queue.acquireIfLarge(thresholdBytes - 1, urgency, 0, "small", failIfQueued).close();
 
-        assertThatThrownBy(() -> queue.enterIfLarge(large, urgency, 0, "large", refuse))
+        assertThatThrownBy(() -> queue.acquireIfLarge(thresholdBytes, urgency, 0, "large", failIfQueued))
                 .hasMessage("a and b");
     }
 
@@ -81,8 +81,8 @@ class BulkQueueTest {
      * Starts a job. If the job would have to wait, this method throws an exception that lists the
      * running jobs.
      */
-    private Slot start(Urgency urgency, int priority, String name) {
-        return queue.enter(
+    private Slot startOrThrow(Urgency urgency, int priority, String name) {
+        return queue.acquire(
                 urgency,
                 priority,
                 name,
@@ -92,12 +92,12 @@ class BulkQueueTest {
     }
 
     private CompletableFuture<Slot> enqueue(int priority) {
-        var waiting = new CompletableFuture<String>();
+        var jobQueued = new CompletableFuture<String>();
         var slot =
                 CompletableFuture.supplyAsync(
-                        () -> queue.enter(Urgency.RESYNC, priority, "queued", waiting::complete),
+                        () -> queue.acquire(Urgency.RESYNC, priority, "queued", jobQueued::complete),
                         Thread::startVirtualThread);
-        waiting.join();
+        jobQueued.join();
         return slot;
     }
 }

@@ -50,14 +50,14 @@ class DiskChecksumsTest {
     private static List<Range> differingRanges(Path disk, Path peerDisk) throws IOException {
         try (var localChecksums = checksums(disk);
                 var peerChecksums = checksums(peerDisk)) {
-            var ranges = localChecksums.differingChunks(source(peerChecksums)).ranges(MAX_RANGES);
-            assertThat(peerChecksums.differingChunks(source(localChecksums)).ranges())
+            var ranges = localChecksums.differingChunks(hashReader(peerChecksums)).coveringRanges(MAX_RANGES);
+            assertThat(peerChecksums.differingChunks(hashReader(localChecksums)).ranges())
                     .containsExactlyElementsOf(ranges);
             return ranges;
         }
     }
 
-    private static DiskChecksums.PeerHashReader source(DiskChecksums checksums) {
+    private static DiskChecksums.PeerHashReader hashReader(DiskChecksums checksums) {
         return (offset, length) -> {
             var bytes = new byte[length];
             checksums.bytes().get(offset, bytes);
@@ -69,9 +69,9 @@ class DiskChecksumsTest {
     void treatsHoleAsZeros() throws IOException {
         var disk = createDisk("local", DISK_BYTES);
         var peerDisk = createDisk("peer", DISK_BYTES);
-        assertThat(DiskChecksums.isEmpty(peerDisk)).isTrue();
+        assertThat(DiskChecksums.hasOnlyHoles(peerDisk)).isTrue();
         write(peerDisk, 0, new byte[DISK_BYTES]);
-        assertThat(DiskChecksums.isEmpty(peerDisk)).isFalse();
+        assertThat(DiskChecksums.hasOnlyHoles(peerDisk)).isFalse();
 
         assertThat(differingRanges(disk, peerDisk)).isEmpty();
     }
@@ -104,7 +104,7 @@ class DiskChecksumsTest {
         var disk = createDisk("local", DISK_BYTES);
         assertThat(
                         DiskChecksums.of(disk, HASH_KEY + 2, (_, _) -> {})
-                                .differingChunks(source(checksums(disk)))
+                                .differingChunks(hashReader(checksums(disk)))
                                 .ranges())
                 .containsExactly(new Range(0, DISK_BYTES));
     }
@@ -128,8 +128,8 @@ class DiskChecksumsTest {
         var checksums = checksums(disk);
         var emptyDiskChecksums = checksums(createDisk("peer", DISK_BYTES));
 
-        assertThat(checksums.differingChunks(source(emptyDiskChecksums)).ranges(4)).hasSize(4);
-        assertThat(checksums.differingChunks(source(emptyDiskChecksums)).ranges(3))
+        assertThat(checksums.differingChunks(hashReader(emptyDiskChecksums)).coveringRanges(4)).hasSize(4);
+        assertThat(checksums.differingChunks(hashReader(emptyDiskChecksums)).coveringRanges(3))
                 .containsExactly(new Range(0, 7 * CHUNK_BYTES));
     }
 

@@ -9,7 +9,7 @@ import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.SettingsWithoutQemu;
 import dev.belay.qemu.host.HostBoot;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -45,24 +45,24 @@ class DiskCopyAfterRebootTest {
 
     @BeforeEach
     void createSyncedCopy() throws IOException {
-        diskCopies = new DiskCopyFiles(NoQemuSettings.create(dir, Optional.empty()));
+        diskCopies = new DiskCopyFiles(SettingsWithoutQemu.create(dir, Optional.empty()));
         diskCopies.prepareForSync(SPEC, EPOCH, DiskHistory.HAS_RUN, false);
         writeFirstByte(68);
         diskCopies.markSynced(VM, EPOCH);
     }
 
-    private Path copyFile() {
-        return diskCopies.paths().copyFile(VM, DISK);
+    private Path diskFile() {
+        return diskCopies.paths().diskFile(VM, DISK);
     }
 
     private void writeFirstByte(int value) throws IOException {
-        try (var file = new RandomAccessFile(copyFile().toFile(), "rw")) {
+        try (var file = new RandomAccessFile(diskFile().toFile(), "rw")) {
             file.write(value);
         }
     }
 
     private void simulateReboot() throws IOException {
-        var baseFile = diskCopies.paths().baseFile(VM);
+        var baseFile = diskCopies.paths().resyncBaseFile(VM);
         assertThat(baseFile).content().contains(HostBoot.currentId());
         Files.writeString(
                 baseFile, Files.readString(baseFile).replace(HostBoot.currentId(), "another"));
@@ -78,7 +78,7 @@ class DiskCopyAfterRebootTest {
         simulateReboot();
 
         assertThat(prepareNextSync()).contains(EPOCH);
-        assertThat(Files.readAllBytes(copyFile())[0]).isEqualTo((byte) 68);
+        assertThat(Files.readAllBytes(diskFile())[0]).isEqualTo((byte) 68);
     }
 
     /**
@@ -86,23 +86,23 @@ class DiskCopyAfterRebootTest {
      * checksums and copy only the differences.
      */
     @Test
-    void losesBaseEpochButKeepsDataWhenNotFlushed() throws IOException {
+    void losesBaseEpochButKeepsDiskFileWhenNotFlushed() throws IOException {
         simulateReboot();
 
         assertThat(prepareNextSync()).isEmpty();
-        assertThat(Files.readAllBytes(copyFile())[0]).isEqualTo((byte) 68);
+        assertThat(Files.readAllBytes(diskFile())[0]).isEqualTo((byte) 68);
     }
 
     @Test
     void losesBaseEpochWhenModifiedAfterFlush() throws IOException {
         diskCopies.flushAll();
         simulateReboot();
-        var originalCtime = Files.getAttribute(copyFile(), "unix:ctime");
+        var originalCtime = Files.getAttribute(diskFile(), "unix:ctime");
         // File timestamps advance in steps of several milliseconds.
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
                     writeFirstByte(69);
-                    return !Files.getAttribute(copyFile(), "unix:ctime").equals(originalCtime);
+                    return !Files.getAttribute(diskFile(), "unix:ctime").equals(originalCtime);
                 });
 
         assertThat(prepareNextSync()).isEmpty();
@@ -113,9 +113,9 @@ class DiskCopyAfterRebootTest {
     void losesBaseEpochWhenFileIsReplaced() throws IOException {
         diskCopies.flushAll();
         simulateReboot();
-        var replacement = copyFile().resolveSibling("other");
-        Files.copy(copyFile(), replacement, StandardCopyOption.COPY_ATTRIBUTES);
-        Files.move(replacement, copyFile(), StandardCopyOption.REPLACE_EXISTING);
+        var replacement = diskFile().resolveSibling("other");
+        Files.copy(diskFile(), replacement, StandardCopyOption.COPY_ATTRIBUTES);
+        Files.move(replacement, diskFile(), StandardCopyOption.REPLACE_EXISTING);
 
         assertThat(prepareNextSync()).isEmpty();
     }
@@ -126,24 +126,24 @@ class DiskCopyAfterRebootTest {
         diskCopies.flushAll();
         prepareNextSync();
         diskCopies.flushAll();
-        assertThat(diskCopies.paths().baseFile(VM)).doesNotExist();
+        assertThat(diskCopies.paths().resyncBaseFile(VM)).doesNotExist();
 
         diskCopies.markSynced(VM, EPOCH.next());
         diskCopies.markInUse(VM);
         diskCopies.flushAll();
-        assertThat(diskCopies.paths().baseFile(VM)).doesNotExist();
+        assertThat(diskCopies.paths().resyncBaseFile(VM)).doesNotExist();
     }
 
     @Test
     void legacyBaseMarkerIsValidOnlyUntilReboot() throws IOException {
         var legacyMarker =
                 "{\"epoch\": {\"value\": 8}, \"boot\": \"%s\"}".formatted(HostBoot.currentId());
-        Files.writeString(diskCopies.paths().baseFile(VM), legacyMarker);
+        Files.writeString(diskCopies.paths().resyncBaseFile(VM), legacyMarker);
         assertThat(prepareNextSync()).contains(EPOCH);
 
         diskCopies.markSynced(VM, EPOCH.next());
         Files.writeString(
-                diskCopies.paths().baseFile(VM),
+                diskCopies.paths().resyncBaseFile(VM),
                 legacyMarker.replace(HostBoot.currentId(), "another"));
         assertThat(diskCopies.prepareForSync(SPEC, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
                 .isEmpty();
@@ -157,8 +157,8 @@ class DiskCopyAfterRebootTest {
         simulateReboot();
         if (isReplaced) {
             Files.move(
-                    Files.copy(copyFile(), copyFile().resolveSibling("other")),
-                    copyFile(),
+                    Files.copy(diskFile(), diskFile().resolveSibling("other")),
+                    diskFile(),
                     StandardCopyOption.REPLACE_EXISTING);
         }
         if (hasFlushCounter) {

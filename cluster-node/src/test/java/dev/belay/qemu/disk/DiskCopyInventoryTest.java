@@ -40,14 +40,14 @@ class DiskCopyInventoryTest {
     void vmCanStartAfterRemovalOfDiskThatHasOverlays(@TempDir Path dir) throws IOException {
         var settings =
                 QemuSettingsBuilder.builder(FormerVmDisksTest.settings(dir))
-                        .qemuImg(TestProgram.write(dir.resolve("fake-img"), FAKE_QEMU_IMG))
+                        .qemuImg(TestProgram.writeScript(dir.resolve("fake-img"), FAKE_QEMU_IMG))
                         .build();
         var diskCopies = new DiskCopyFiles(settings);
         var paths = diskCopies.paths();
         var markers = new DiskCopyMarkers(paths);
         markers.recordFirstEpoch(VM, EPOCH);
         for (var disk : List.of("data", "root")) {
-            Files.writeString(paths.copyFile(VM, disk), disk);
+            Files.writeString(paths.diskFile(VM, disk), disk);
             Files.createFile(paths.activeOverlay(VM, disk, EPOCH));
             Files.createFile(paths.hiddenOverlay(VM, disk, EPOCH));
         }
@@ -58,7 +58,7 @@ class DiskCopyInventoryTest {
                         new DiskFile(
                                 VM,
                                 "data",
-                                paths.copyFile(VM, "data").toString(),
+                                paths.diskFile(VM, "data").toString(),
                                 false,
                                 Optional.of(EPOCH),
                                 1,

@@ -21,7 +21,7 @@ class DiskStallDetectorTest {
 
     @TempDir Path directory;
 
-    private final AtomicBoolean isNeeded = new AtomicBoolean(true);
+    private final AtomicBoolean isDetectorNeeded = new AtomicBoolean(true);
     private final AtomicBoolean isStalled = new AtomicBoolean();
     private final AtomicInteger reportCount = new AtomicInteger();
     private DiskStallDetector detector;
@@ -32,7 +32,7 @@ class DiskStallDetectorTest {
                 new DiskStallDetector(
                         directory,
                         DiskStallDetector.Threshold.within(Duration.ofSeconds(1)),
-                        isNeeded::get,
+                        isDetectorNeeded::get,
                         stalled -> {
                             isStalled.set(stalled);
                             reportCount.incrementAndGet();
@@ -41,7 +41,7 @@ class DiskStallDetectorTest {
 
     @AfterEach
     void tearDown() {
-        isNeeded.set(false);
+        isDetectorNeeded.set(false);
     }
 
     @Test
@@ -61,11 +61,11 @@ class DiskStallDetectorTest {
     void restartsWhenNeededAgain() throws Exception {
         detector.start();
         await().atMost(TIMEOUT).until(() -> reportCount.get() > 1);
-        isNeeded.set(false);
-        await().atMost(TIMEOUT).until(() -> hasStopped());
+        isDetectorNeeded.set(false);
+        await().atMost(TIMEOUT).until(() -> haveReportsStopped());
         Files.delete(directory.resolve(DiskStallDetector.PROBE_FILE));
 
-        isNeeded.set(true);
+        isDetectorNeeded.set(true);
         detector.start();
         await().atMost(TIMEOUT)
                 .until(() -> Files.exists(directory.resolve(DiskStallDetector.PROBE_FILE)));
@@ -74,7 +74,7 @@ class DiskStallDetectorTest {
     }
 
     /** Waits to see whether reports have ceased. A running detector reports once per second. */
-    private boolean hasStopped() throws InterruptedException {
+    private boolean haveReportsStopped() throws InterruptedException {
         int countBefore = reportCount.get();
         Thread.sleep(2500);
         return reportCount.get() == countBefore;

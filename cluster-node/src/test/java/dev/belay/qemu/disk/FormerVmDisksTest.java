@@ -32,7 +32,7 @@ class FormerVmDisksTest {
      */
     private static final DiskHistory INHERITING_HISTORY =
             new DiskHistory(new Epoch(7), false)
-                    .inheriting(
+                    .withInheritedDisks(
                             new OrphanedDisks(
                                     List.of(),
                                     Set.of(),
@@ -54,14 +54,14 @@ class FormerVmDisksTest {
         paths = new DiskCopyPaths(settings(dir));
         markers = new DiskCopyMarkers(paths);
         markers.recordFirstEpoch(VM, new Epoch(3));
-        Files.writeString(paths.copyFile(VM, "root"), "old");
+        Files.writeString(paths.diskFile(VM, "root"), "old");
         Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
     }
 
     /** Returns settings in which every external program is {@code /bin/true}. */
     static QemuSettings settings(Path dir) {
         var program = Path.of("/bin/true");
-        return TestSettings.in(dir)
+        return TestSettings.builderIn(dir)
                 .qemuBinary(program)
                 .storageDaemon(program)
                 .qemuImg(program)
@@ -69,32 +69,32 @@ class FormerVmDisksTest {
                 .build();
     }
 
-    private void assertClaimRestoresOldDisks() throws IOException {
+    private void claimDirectoryAndAssertDisksRestored() throws IOException {
         new FormerVmDisks(paths, markers, (_, _) -> {})
                 .claimDirectory(VM, new Epoch(8), INHERITING_HISTORY);
-        assertThat(paths.copyFile(VM, "root")).hasContent("old");
+        assertThat(paths.diskFile(VM, "root")).hasContent("old");
     }
 
     @Test
     void restoresDisksAfterPartialImageCopy() throws IOException {
         markers.recordFirstEpoch(VM, new Epoch(7));
         markers.writeMarker(VM, new Marker(Marker.Kind.UNUSED, new Epoch(7), List.of("root")));
-        Files.writeString(DiskCopyPaths.partialFile(paths.copyFile(VM, "root")), "half an image");
-        assertClaimRestoresOldDisks();
+        Files.writeString(DiskCopyPaths.partialFile(paths.diskFile(VM, "root")), "half an image");
+        claimDirectoryAndAssertDisksRestored();
         assertThat(paths.root().toFile().list()).containsExactly("web");
     }
 
     @Test
     void restoresDisksOverEmptyDirectory() throws IOException {
         Files.createDirectory(paths.directory(VM));
-        assertClaimRestoresOldDisks();
+        claimDirectoryAndAssertDisksRestored();
     }
 
     @Test
     void restoresDisksAfterInterruptedRemoval() throws IOException {
         Files.createDirectory(paths.directory(VM));
         markers.writeMarker(VM, new Marker(Marker.Kind.UNUSED, new Epoch(7), List.of("root")));
-        assertClaimRestoresOldDisks();
+        claimDirectoryAndAssertDisksRestored();
     }
 
     /** Belay must never delete an administrator's file. */
@@ -102,7 +102,7 @@ class FormerVmDisksTest {
     void restoresDisksAndPreservesUnrelatedFile() throws IOException {
         Files.createDirectory(paths.directory(VM));
         Files.writeString(paths.directory(VM).resolve("notes.txt"), "admin notes");
-        assertClaimRestoresOldDisks();
+        claimDirectoryAndAssertDisksRestored();
         assertThat(paths.setAsideDirectory(VM, new Epoch(8)).resolve("notes.txt"))
                 .hasContent("admin notes");
     }

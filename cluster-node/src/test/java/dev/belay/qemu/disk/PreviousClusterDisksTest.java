@@ -51,32 +51,32 @@ class PreviousClusterDisksTest {
         paths = diskCopies.paths();
         diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
         diskCopies.markInUse(VM);
-        Files.writeString(paths.copyFile(VM, "root"), "old");
+        Files.writeString(paths.diskFile(VM, "root"), "old");
     }
 
-    private Path setAsideDirectory(int number) {
+    private Path previousClusterDirectory(int number) {
         return paths.root().resolve("web.before-this-cluster-" + number);
     }
 
     @Test
     void newVmWithSameNameGetsNewDisks() throws IOException {
-        diskCopies.setAllAside();
+        diskCopies.moveAllAside();
         diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
-        assertThat(paths.copyFile(VM, "root")).hasSize(1024 * 1024);
-        assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
+        assertThat(paths.diskFile(VM, "root")).hasSize(1024 * 1024);
+        assertThat(previousClusterDirectory(1).resolve("root.raw")).hasContent("old");
     }
 
     /** {@code setAllAside} runs again after a crash, and each time the cluster is recreated. */
     @Test
-    void settingDisksAsideAgainPreservesEarlierDirectories() throws IOException {
-        diskCopies.setAllAside();
-        diskCopies.setAllAside();
+    void movingDisksAsideAgainPreservesEarlierDirectories() throws IOException {
+        diskCopies.moveAllAside();
+        diskCopies.moveAllAside();
         assertThat(paths.root().toFile().list()).containsExactly("web.before-this-cluster-1");
         diskCopies.prepareForStart(SPEC, new Epoch(1), DiskHistory.NONE);
         diskCopies.markInUse(VM);
-        diskCopies.setAllAside();
-        assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
-        assertThat(setAsideDirectory(2).resolve("root.raw")).hasSize(1024 * 1024);
+        diskCopies.moveAllAside();
+        assertThat(previousClusterDirectory(1).resolve("root.raw")).hasContent("old");
+        assertThat(previousClusterDirectory(2).resolve("root.raw")).hasSize(1024 * 1024);
     }
 
     /**
@@ -84,30 +84,30 @@ class PreviousClusterDisksTest {
      * these numbers, so a leftover marker could match an unrelated VM.
      */
     @Test
-    void settingDisksAsideRemovesFirstEpochMarker() throws IOException {
+    void movingDisksAsideRemovesFirstEpochMarker() throws IOException {
         Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
-        diskCopies.setAllAside();
-        assertThat(DiskCopyMarkers.firstEpoch(setAsideDirectory(1))).isEmpty();
+        diskCopies.moveAllAside();
+        assertThat(DiskCopyMarkers.firstEpoch(previousClusterDirectory(1))).isEmpty();
     }
 
     @Test
-    void partialCopyIsStillReportedAsIncomplete() throws IOException {
+    void reportsPartialCopyAsIncompleteAfterMovingItAside() throws IOException {
         new DiskCopyMarkers(paths)
                 .writeMarker(VM, new Marker(Marker.Kind.FILLING, new Epoch(2), List.of("root")));
-        diskCopies.setAllAside();
+        diskCopies.moveAllAside();
         assertThat(
                         new DiskCopyInventory(FormerVmDisksTest.settings(dir))
                                 .previousClusterWarnings(SPEC))
                 .hasSize(1)
                 .first()
                 .asString()
-                .contains(setAsideDirectory(1) + "/root.raw", "(incomplete)");
+                .contains(previousClusterDirectory(1) + "/root.raw", "(incomplete)");
     }
 
     @Test
-    void setsDisksAsideEvenIfMarkerIsUnreadable() throws IOException {
+    void movesDisksAsideEvenIfMarkerIsUnreadable() throws IOException {
         Files.writeString(paths.markerFile(VM), "{");
-        diskCopies.setAllAside();
-        assertThat(setAsideDirectory(1).resolve("root.raw")).hasContent("old");
+        diskCopies.moveAllAside();
+        assertThat(previousClusterDirectory(1).resolve("root.raw")).hasContent("old");
     }
 }

@@ -112,12 +112,12 @@ class RealDiskCopyFilesTest {
             writeBlock(diskCopies.paths().hiddenOverlay(VM, disk, EPOCH), 8192, 65);
             writeBlock(diskCopies.paths().activeOverlay(VM, disk, EPOCH), 8192, 66);
         }
-        diskCopies.markOverlaid(VM, EPOCH, spec.disks().stream().map(DiskSpec::name).toList());
+        diskCopies.markOverlaysUnmerged(VM, EPOCH, spec.disks().stream().map(DiskSpec::name).toList());
         diskCopies.prepareForStart(spec, EPOCH, DiskHistory.HAS_RUN);
         for (var disk : spec.disks()) {
-            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 0)).isEqualTo(65);
-            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 8192)).isEqualTo(66);
-            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 4096)).isEqualTo(0);
+            assertThat(readByte(diskCopies.paths().diskFile(VM, disk), 0)).isEqualTo(65);
+            assertThat(readByte(diskCopies.paths().diskFile(VM, disk), 8192)).isEqualTo(66);
+            assertThat(readByte(diskCopies.paths().diskFile(VM, disk), 4096)).isEqualTo(0);
         }
         assertThat(dir.resolve("data/legs/web").toFile().list())
                 .containsExactlyInAnyOrder("a.raw", "b.raw", "since.json");
@@ -130,7 +130,7 @@ class RealDiskCopyFilesTest {
     @Test
     void rejectsSecondSyncForAlreadySyncedEpoch() throws IOException {
         var spec = spec(disk("a"));
-        var copyFile = diskCopies.paths().copyFile(VM, spec.disks().getFirst());
+        var copyFile = diskCopies.paths().diskFile(VM, spec.disks().getFirst());
         diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
         diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
         try (var file = new RandomAccessFile(copyFile.toFile(), "rw")) {
@@ -160,7 +160,7 @@ class RealDiskCopyFilesTest {
         var spec = spec(disk);
         diskCopies.prepareForStart(spec, EPOCH, DiskHistory.NONE);
         diskCopies.markInUse(VM);
-        var copyFile = diskCopies.paths().copyFile(VM, disk);
+        var copyFile = diskCopies.paths().diskFile(VM, disk);
         try (var file = new RandomAccessFile(copyFile.toFile(), "rw")) {
             file.write(68);
         }
@@ -189,7 +189,7 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, false)).isEmpty();
         for (var disk : spec.disks()) {
             try (var file =
-                    new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+                    new RandomAccessFile(diskCopies.paths().diskFile(VM, disk).toFile(), "rw")) {
                 file.write(68);
             }
         }
@@ -205,7 +205,7 @@ class RealDiskCopyFilesTest {
                                 .prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
                 .contains(EPOCH);
         for (var disk : spec.disks()) {
-            assertThat(readByte(diskCopies.paths().copyFile(VM, disk), 0)).isEqualTo(68);
+            assertThat(readByte(diskCopies.paths().diskFile(VM, disk), 0)).isEqualTo(68);
         }
         // The copy is still unusable until the sync completes.
         assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
@@ -213,7 +213,7 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
                 .isEmpty();
         // The data is kept, so that only the differences have to be transferred.
-        assertThat(readByte(diskCopies.paths().copyFile(VM, spec.disks().getFirst()), 0))
+        assertThat(readByte(diskCopies.paths().diskFile(VM, spec.disks().getFirst()), 0))
                 .isEqualTo(68);
     }
 
@@ -224,7 +224,7 @@ class RealDiskCopyFilesTest {
         assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
                 .isEmpty();
         diskCopies.markSynced(VM, EPOCH.next());
-        diskCopies.markOverlaid(VM, EPOCH.next(), List.of("a"));
+        diskCopies.markOverlaysUnmerged(VM, EPOCH.next(), List.of("a"));
         diskCopies.markMerged(VM, EPOCH.next(), spec.disks().getFirst());
         assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
                 .isEmpty();
@@ -246,12 +246,12 @@ class RealDiskCopyFilesTest {
         var spec = createSyncedCopies();
         try (var file =
                 new RandomAccessFile(
-                        diskCopies.paths().copyFile(VM, spec.disks().getLast()).toFile(), "rw")) {
+                        diskCopies.paths().diskFile(VM, spec.disks().getLast()).toFile(), "rw")) {
             file.setLength(512);
         }
         assertThat(diskCopies.prepareForSync(spec, EPOCH.next(), DiskHistory.HAS_RUN, false))
                 .isEmpty();
-        assertThat(diskCopies.paths().copyFile(VM, spec.disks().getLast())).hasSize(MIB);
+        assertThat(diskCopies.paths().diskFile(VM, spec.disks().getLast())).hasSize(MIB);
     }
 
     /** Starts the VM and writes the value to the first byte of its disk. */
@@ -259,7 +259,7 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
         diskCopies.markInUse(VM);
         try (var file =
-                new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+                new RandomAccessFile(diskCopies.paths().diskFile(VM, disk).toFile(), "rw")) {
             file.write(value);
         }
     }
@@ -271,30 +271,30 @@ class RealDiskCopyFilesTest {
 
     private static final Epoch NEXT_EPOCH = EPOCH.next();
 
-    private Path setAsideFile() {
-        return setAsideDirectory().resolve("a.raw");
+    private Path movedAsideFile() {
+        return movedAsideDirectory().resolve("a.raw");
     }
 
-    private Path setAsideDirectory() {
+    private Path movedAsideDirectory() {
         return dir.resolve("data/legs/web.before-" + NEXT_EPOCH);
     }
 
     @Test
-    void firstStartSetsAsideDisksOfFormerVmWithSameName() throws IOException {
+    void firstStartMovesAsideDisksOfFormerVmWithSameName() throws IOException {
         simulateGuestRun(69, disk("a"));
         var largerDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 2);
         diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, RECREATED_VM_HISTORY);
-        assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(2 * MIB);
-        assertThat(readByte(diskCopies.paths().copyFile(VM, largerDisk), 0)).isZero();
-        assertThat(readByte(setAsideFile(), 0)).isEqualTo(69);
+        assertThat(diskCopies.paths().diskFile(VM, largerDisk)).hasSize(2 * MIB);
+        assertThat(readByte(diskCopies.paths().diskFile(VM, largerDisk), 0)).isZero();
+        assertThat(readByte(movedAsideFile(), 0)).isEqualTo(69);
     }
 
     @Test
-    void syncSetsAsideDisksOfFormerVmWithSameName() throws IOException {
+    void syncMovesAsideDisksOfFormerVmWithSameName() throws IOException {
         simulateGuestRun(69, disk("a"));
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
-        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isZero();
-        assertThat(readByte(setAsideFile(), 0)).isEqualTo(69);
+        assertThat(readByte(diskCopies.paths().diskFile(VM, disk("a")), 0)).isZero();
+        assertThat(readByte(movedAsideFile(), 0)).isEqualTo(69);
         // The copy now belongs to the new VM, so a second sync does not set it aside.
         diskCopies.prepareForSync(
                 spec(disk("a")), NEXT_EPOCH.next(), new DiskHistory(EPOCH, true), true);
@@ -303,22 +303,22 @@ class RealDiskCopyFilesTest {
 
     /** Even an incomplete copy may be the last remaining copy. */
     @Test
-    void setsAsideIncompleteCopyOfFormerVm() throws IOException {
+    void movesAsideIncompleteCopyOfFormerVm() throws IOException {
         diskCopies.prepareForSync(spec(disk("a")), EPOCH, DiskHistory.HAS_RUN, true);
         diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, RECREATED_VM_HISTORY);
-        assertThat(setAsideFile()).hasSize(MIB);
-        assertThat(setAsideDirectory().toFile().list())
+        assertThat(movedAsideFile()).hasSize(MIB);
+        assertThat(movedAsideDirectory().toFile().list())
                 .containsExactlyInAnyOrder("a.raw", "mark.json", "since.json");
     }
 
     /** Older releases did not record which VM owns a copy. The next start records the owner. */
     @Test
-    void setsAsideCopyCreatedByOlderRelease() throws IOException {
+    void movesAsideCopyCreatedByEarlierRelease() throws IOException {
         simulateGuestRun(73, disk("a"));
         Files.delete(dir.resolve("data/legs/web/since.json"));
         diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.HAS_RUN);
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
-        assertThat(readByte(setAsideFile(), 0)).isEqualTo(73);
+        assertThat(readByte(movedAsideFile(), 0)).isEqualTo(73);
     }
 
     /**
@@ -326,14 +326,14 @@ class RealDiskCopyFilesTest {
      * path.
      */
     @Test
-    void mergesOverlaysBeforeSettingCopyAside() throws IOException {
+    void mergesOverlaysBeforeMovingCopyAside() throws IOException {
         var spec = spec(disk("a"));
         diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
         writeBlock(diskCopies.paths().activeOverlay(VM, disk("a"), EPOCH), 0, 71);
         diskCopies.markSynced(VM, EPOCH);
-        diskCopies.markOverlaid(VM, EPOCH, List.of("a"));
+        diskCopies.markOverlaysUnmerged(VM, EPOCH, List.of("a"));
         diskCopies.prepareForStart(spec, NEXT_EPOCH, RECREATED_VM_HISTORY);
-        assertThat(readByte(setAsideFile(), 0)).isEqualTo(71);
+        assertThat(readByte(movedAsideFile(), 0)).isEqualTo(71);
     }
 
     /**
@@ -341,15 +341,15 @@ class RealDiskCopyFilesTest {
      * new VM's disk.
      */
     @Test
-    void setsCopyAsideUnmergedWhenOverlayIsMissing() throws IOException {
+    void movesAsideUnmergedCopyWhenOverlayIsMissing() throws IOException {
         var spec = spec(disk("a"), disk("b"));
         diskCopies.prepareForSync(spec, EPOCH, DiskHistory.HAS_RUN, true);
         writeBlock(diskCopies.paths().activeOverlay(VM, disk("b"), EPOCH), 0, 74);
         diskCopies.markSynced(VM, EPOCH);
-        diskCopies.markOverlaid(VM, EPOCH, List.of("a", "b"));
+        diskCopies.markOverlaysUnmerged(VM, EPOCH, List.of("a", "b"));
         Files.delete(diskCopies.paths().hiddenOverlay(VM, disk("a"), EPOCH));
         diskCopies.prepareForStart(spec, NEXT_EPOCH, RECREATED_VM_HISTORY);
-        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
+        assertThat(readByte(diskCopies.paths().diskFile(VM, disk("b")), 0)).isZero();
         for (var overlay : List.of("b.active.e8.qcow2", "b.hidden.e8.qcow2")) {
             runQemuImg(
                     "commit",
@@ -357,10 +357,10 @@ class RealDiskCopyFilesTest {
                     "-d",
                     "-f",
                     "qcow2",
-                    setAsideDirectory().resolve(overlay).toString());
+                    movedAsideDirectory().resolve(overlay).toString());
         }
-        assertThat(readByte(setAsideDirectory().resolve("b.raw"), 0)).isEqualTo(74);
-        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("b")), 0)).isZero();
+        assertThat(readByte(movedAsideDirectory().resolve("b.raw"), 0)).isEqualTo(74);
+        assertThat(readByte(diskCopies.paths().diskFile(VM, disk("b")), 0)).isZero();
     }
 
     /** If no guest has written to a copy, keeping it would only waste space. */
@@ -368,10 +368,10 @@ class RealDiskCopyFilesTest {
     @ValueSource(longs = {0, 8})
     void discardsUnusedCopyFromFailedFirstStart(long formerVmEpoch) throws IOException {
         diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.NONE);
-        Files.writeString(diskCopies.paths().copyFile(VM, disk("a")), "half an image");
+        Files.writeString(diskCopies.paths().diskFile(VM, disk("a")), "half an image");
         diskCopies.prepareForStart(
                 spec(disk("a")), NEXT_EPOCH, new DiskHistory(new Epoch(formerVmEpoch), false));
-        assertThat(diskCopies.paths().copyFile(VM, disk("a"))).hasSize(MIB);
+        assertThat(diskCopies.paths().diskFile(VM, disk("a"))).hasSize(MIB);
         assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
     }
 
@@ -382,13 +382,13 @@ class RealDiskCopyFilesTest {
     @Test
     void doesNotRecreateMissingDiskOfVmThatHasRun() throws IOException {
         simulateGuestRun(70, disk("a"));
-        Files.delete(diskCopies.paths().copyFile(VM, disk("a")));
+        Files.delete(diskCopies.paths().diskFile(VM, disk("a")));
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
                                 spec(disk("a")), EPOCH.next(), DiskHistory.HAS_RUN))
                 .hasMessageContaining("is missing from")
                 .hasMessageContaining("data/legs/web/a.raw");
-        assertThat(diskCopies.paths().copyFile(VM, disk("a"))).doesNotExist();
+        assertThat(diskCopies.paths().diskFile(VM, disk("a"))).doesNotExist();
     }
 
     /**
@@ -398,7 +398,7 @@ class RealDiskCopyFilesTest {
     void keepsDiskWhenFirstStartMayHaveSucceeded() throws IOException {
         simulateGuestRun(72, disk("a"));
         diskCopies.prepareForStart(spec(disk("a")), NEXT_EPOCH, DiskHistory.NONE);
-        assertThat(readByte(diskCopies.paths().copyFile(VM, disk("a")), 0)).isEqualTo(72);
+        assertThat(readByte(diskCopies.paths().diskFile(VM, disk("a")), 0)).isEqualTo(72);
     }
 
     /** The copy must not fill the file system, which may also hold the Raft log. */
@@ -469,7 +469,7 @@ class RealDiskCopyFilesTest {
         assumeThat(tryRun("mkfs.xfs", "-q", "-b", "size=64k", image.toString())).isTrue();
         assumeThat(tryRun("mount", "-o", "loop", image.toString(), mountPoint.toString())).isTrue();
         try {
-            assertThat(DiskSensor.writeProblem(mountPoint)).isEmpty();
+            assertThat(DiskSensor.findWriteProblem(mountPoint)).isEmpty();
             var copyFile = Files.write(mountPoint.resolve("root.raw"), new byte[] {1});
             assertThat(DiskChecksums.of(copyFile, 5, (_, _) -> {}).diskSize()).isEqualTo(1);
         } finally {
@@ -492,7 +492,7 @@ class RealDiskCopyFilesTest {
         writeBlock(image, 4096, 67);
         var disk = new DiskSpec("a", DiskKind.MIRRORED, Optional.of(image.toString()), "qcow2", 64);
         diskCopies.prepareForStart(spec(disk), EPOCH, DiskHistory.NONE);
-        var copyFile = diskCopies.paths().copyFile(VM, disk);
+        var copyFile = diskCopies.paths().diskFile(VM, disk);
         assertThat(readByte(copyFile, 4096)).isEqualTo(67);
         assertThat(copyFile).hasSize(64 * MIB);
         assertThat(512 * allocatedBlocks(copyFile)).isLessThan(2L * MIB);
@@ -511,15 +511,15 @@ class RealDiskCopyFilesTest {
 
     /** The history of a VM that ran with the root disk before the data disk was added. */
     private static final DiskHistory HISTORY_WITH_ADDED_DISK =
-            DiskHistory.HAS_RUN.withDisks(List.of("b"), List.of());
+            DiskHistory.HAS_RUN.withNewAndOrphanedDisks(List.of("b"), List.of());
 
     private int firstByte(DiskSpec disk) throws IOException {
-        return readByte(diskCopies.paths().copyFile(VM, disk), 0);
+        return readByte(diskCopies.paths().diskFile(VM, disk), 0);
     }
 
     private void writeFirstByte(DiskSpec disk, int value) throws IOException {
         try (var file =
-                new RandomAccessFile(diskCopies.paths().copyFile(VM, disk).toFile(), "rw")) {
+                new RandomAccessFile(diskCopies.paths().diskFile(VM, disk).toFile(), "rw")) {
             file.write(value);
         }
     }
@@ -551,7 +551,7 @@ class RealDiskCopyFilesTest {
         simulateGuestRun(65, ROOT_DISK);
         diskCopies.prepareForStart(spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH, HISTORY_WITH_ADDED_DISK);
         diskCopies.markInUse(VM);
-        Files.delete(diskCopies.paths().copyFile(VM, DATA_DISK));
+        Files.delete(diskCopies.paths().diskFile(VM, DATA_DISK));
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
                                 spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN))
@@ -563,11 +563,11 @@ class RealDiskCopyFilesTest {
         simulateGuestRun(65, ROOT_DISK);
         var largerDisk = new DiskSpec("a", DiskKind.MIRRORED, Optional.empty(), "raw", 3);
         diskCopies.prepareForStart(spec(largerDisk), NEXT_EPOCH, DiskHistory.HAS_RUN);
-        assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(3 * MIB);
+        assertThat(diskCopies.paths().diskFile(VM, largerDisk)).hasSize(3 * MIB);
         assertThat(firstByte(largerDisk)).isEqualTo(65);
         // A disk never shrinks.
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH.next(), DiskHistory.HAS_RUN);
-        assertThat(diskCopies.paths().copyFile(VM, largerDisk)).hasSize(3 * MIB);
+        assertThat(diskCopies.paths().diskFile(VM, largerDisk)).hasSize(3 * MIB);
     }
 
     /** The data disk was detached from the VM before this server became the sync target. */
@@ -576,7 +576,7 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForSync(spec(ROOT_DISK, DATA_DISK), EPOCH, DiskHistory.HAS_RUN, true);
         writeBlock(diskCopies.paths().activeOverlay(VM, DATA_DISK, EPOCH), 0, 71);
         diskCopies.markSynced(VM, EPOCH);
-        diskCopies.markOverlaid(VM, EPOCH, List.of("a", "b"));
+        diskCopies.markOverlaysUnmerged(VM, EPOCH, List.of("a", "b"));
         diskCopies.prepareForSync(spec(ROOT_DISK), NEXT_EPOCH, DiskHistory.HAS_RUN, true);
         assertThat(firstByte(DATA_DISK)).isEqualTo(71);
     }
@@ -586,7 +586,7 @@ class RealDiskCopyFilesTest {
      * then inherits them.
      */
     @Test
-    void restoresInheritedDisksThatWereSetAside() throws IOException {
+    void restoresInheritedDisksThatWereMovedAside() throws IOException {
         simulateGuestRun(65, ROOT_DISK);
         diskCopies.prepareForStart(spec(ROOT_DISK), NEXT_EPOCH, RECREATED_VM_HISTORY);
         diskCopies.markInUse(VM);
@@ -631,8 +631,8 @@ class RealDiskCopyFilesTest {
         var spec = VmSpec.of(newVmName, 64).withDisks(List.of(ROOT_DISK));
         var firstEpoch = new Epoch(1);
         diskCopies.prepareForStart(
-                spec, firstEpoch, DiskHistory.NONE.inheritingFrom(VM, orphanedDisks));
-        assertThat(readByte(diskCopies.paths().copyFile(newVmName, ROOT_DISK), 0)).isEqualTo(65);
+                spec, firstEpoch, DiskHistory.NONE.withDisksInheritedFrom(VM, orphanedDisks));
+        assertThat(readByte(diskCopies.paths().diskFile(newVmName, ROOT_DISK), 0)).isEqualTo(65);
         assertThat(copiesRoot.toFile().list()).containsExactly("shop");
         // The disks now belong to the new VM, and use its epochs.
         diskCopies.prepareForStart(spec, firstEpoch.next(), DiskHistory.HAS_RUN);

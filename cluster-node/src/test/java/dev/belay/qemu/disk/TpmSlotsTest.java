@@ -13,7 +13,7 @@ class TpmSlotsTest {
     /** A disk that simulates a power cut in the middle of a write. */
     private static final class PowerCutDisk implements TpmSlots.Disk {
         private final byte[] content = new byte[1 << 20];
-        private int writesLeft = Integer.MAX_VALUE;
+        private int writesUntilPowerCut = Integer.MAX_VALUE;
 
         @Override
         public byte[] read(long offset, int length) {
@@ -22,7 +22,7 @@ class TpmSlotsTest {
 
         @Override
         public void write(long offset, byte[] data) throws IOException {
-            boolean losesPower = writesLeft-- == 0;
+            boolean losesPower = writesUntilPowerCut-- == 0;
             System.arraycopy(data, 0, content, (int) offset, losesPower ? 512 : data.length);
             if (losesPower) {
                 throw new IOException("power cut");
@@ -42,7 +42,7 @@ class TpmSlotsTest {
         for (int round = 0; round < 200; round++) {
             var state = new byte[random.nextInt(1000, 9000)];
             random.nextBytes(state);
-            disk.writesLeft = round == 0 ? 2 : random.nextInt(3);
+            disk.writesUntilPowerCut = round == 0 ? 2 : random.nextInt(3);
             try {
                 TpmSlots.save(disk, state);
                 acceptableStates.clear();

@@ -42,13 +42,13 @@ class DiskFullHandlerTest {
 
     @Test
     void stopsWaitingWhenReplicaTerminates() {
-        var isAlive = new AtomicBoolean(true);
+        var isReplicaAlive = new AtomicBoolean(true);
         var handler =
                 new DiskFullHandler(
-                        _ -> Optional.empty(), isAlive::get, () -> true, () -> {}, _ -> {});
+                        _ -> Optional.empty(), isReplicaAlive::get, () -> true, () -> {}, _ -> {});
 
         handler.onDiskFull(0, "data");
-        isAlive.set(false);
+        isReplicaAlive.set(false);
 
         await().atMost(TIMEOUT).until(() -> handler.waitReason().isEmpty());
     }

@@ -26,14 +26,14 @@ class GuestCrashDetectorTest {
             "Kernel panic - not syncing: Attempted to kill init! exitcode=0x00000100";
 
     @TempDir private Path directory;
-    private final AtomicLong now = new AtomicLong(-5);
+    private final AtomicLong nowNanos = new AtomicLong(-5);
     private Path consoleLog;
     private GuestCrashDetector detector;
 
     @BeforeEach
     void setUp() {
         consoleLog = directory.resolve("serial.log");
-        detector = new GuestCrashDetector(consoleLog, now::get);
+        detector = new GuestCrashDetector(consoleLog, nowNanos::get);
     }
 
     private void appendToConsole(String text) throws IOException {
@@ -94,7 +94,7 @@ class GuestCrashDetectorTest {
                 .contains("reboot loop")
                 .endsWith(": " + PANIC_REASON);
 
-        now.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
+        nowNanos.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
         assertThat(detector.problem()).as("no reboot within the window").isEmpty();
     }
 
@@ -116,19 +116,19 @@ class GuestCrashDetectorTest {
         var interval = Duration.ofSeconds(90);
         simulateResets(1);
         for (var i = 1; i < GuestCrashDetector.MIN_RESETS_IN_LOOP; i++) {
-            now.addAndGet(interval.toNanos());
+            nowNanos.addAndGet(interval.toNanos());
             simulateResets(1);
         }
         var firstReport = detector.problem();
         assertThat(firstReport).isPresent();
 
         for (var i = 0; i < 10; i++) {
-            now.addAndGet(interval.toNanos() - 1);
+            nowNanos.addAndGet(interval.toNanos() - 1);
             assertThat(detector.problem()).isEqualTo(firstReport);
-            now.incrementAndGet();
+            nowNanos.incrementAndGet();
             simulateResets(1);
         }
-        now.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
+        nowNanos.addAndGet(GuestCrashDetector.REBOOT_LOOP_WINDOW.toNanos());
         assertThat(detector.problem()).isEmpty();
     }
 

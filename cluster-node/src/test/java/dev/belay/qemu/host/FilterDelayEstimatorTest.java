@@ -13,7 +13,7 @@ class FilterDelayEstimatorTest {
     private final FilterDelayEstimator estimator = new FilterDelayEstimator(MARGIN_NANOS);
 
     @Test
-    void allowanceIsMarginWhenKernelIsFast() {
+    void allowanceEqualsFixedMarginWhenKernelIsFast() {
         estimator.recordDuration(TimeUnit.MILLISECONDS.toNanos(2));
         assertThat(estimator.allowance(LEASE_NANOS)).isEqualTo(MARGIN_NANOS);
     }

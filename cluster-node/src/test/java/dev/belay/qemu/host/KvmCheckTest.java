@@ -21,14 +21,14 @@ class KvmCheckTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private Optional<String> findFailure(String script) {
+    private Optional<String> findFailure(String fakeQemuScript) {
         return new KvmCheck(
-                        TestProgram.write(dir.resolve("qemu"), "#!/bin/sh\n" + script), dir, dir)
-                .findFailure();
+                        TestProgram.writeScript(dir.resolve("qemu"), "#!/bin/sh\n" + fakeQemuScript), dir, dir)
+                .bootAndFindFailure();
     }
 
     @Test
-    void passesAndStopsGuestOnceItBoots() throws IOException {
+    void succeedsAndKillsQemuAfterGuestBoots() throws IOException {
         var pidFile = dir.resolve("pid");
         assertThat(
                         findFailure(
@@ -41,16 +41,16 @@ class KvmCheckTest {
     }
 
     @Test
-    void reportsExitAndInternalErrorAndHang() {
+    void reportsFailureIfQemuExitsOrHangsOrHitsKvmError() {
         assertThat(findFailure("echo failed to set MSR; exit 1").orElseThrow())
                 .contains("exited: failed to set MSR")
-                .matches(reason -> !KvmCheck.isConclusive(reason));
+                .matches(reason -> !KvmCheck.provesKvmIsBroken(reason));
         assertThat(
                         findFailure("echo KVM internal error. Suberror: 1; exec sleep 600")
                                 .orElseThrow())
                 .contains("Suberror: 1");
         assertThat(findFailure("while :; do :; done").orElseThrow())
                 .contains("no progress")
-                .matches(KvmCheck::isConclusive);
+                .matches(KvmCheck::provesKvmIsBroken);
     }
 }

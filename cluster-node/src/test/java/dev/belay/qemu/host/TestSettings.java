@@ -10,7 +10,7 @@ import java.time.Duration;
 public final class TestSettings {
     private TestSettings() {}
 
-    public static QemuSettingsBuilder in(Path dir) {
+    public static QemuSettingsBuilder builderIn(Path dir) {
         return QemuSettingsBuilder.builder()
                 .qemuBinary(dir.resolve("qemu"))
                 .storageDaemon(dir.resolve("qsd"))

@@ -37,11 +37,11 @@ class ImageContentTest {
 
     @ParameterizedTest
     @MethodSource("unsupportedFiles")
-    void suggestsCommandForUnsupportedFile(String file, String header, String remedy) {
+    void suggestsCommandForUnsupportedFile(String file, String header, String expectedRemedy) {
         assertThat(ImageContent.of(header.getBytes(StandardCharsets.ISO_8859_1), file))
                 .isInstanceOfSatisfying(
                         Unsupported.class,
-                        unsupported -> assertThat(unsupported.remedy()).isEqualTo(remedy));
+                        unsupported -> assertThat(unsupported.remedy()).isEqualTo(expectedRemedy));
     }
 
     @Test

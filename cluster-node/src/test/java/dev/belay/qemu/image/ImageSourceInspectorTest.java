@@ -3,7 +3,7 @@ package dev.belay.qemu.image;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.SettingsWithoutQemu;
 import dev.belay.qemu.TestProgram;
 import dev.belay.replica.HypervisorException;
 import java.io.IOException;
@@ -32,8 +32,8 @@ class ImageSourceInspectorTest {
     }
 
     private ImageSourceInspector.Source inspectWithExtent(String extent) throws IOException {
-        var settings = NoQemuSettings.create(dir, Optional.empty());
-        TestProgram.write(
+        var settings = SettingsWithoutQemu.create(dir, Optional.empty());
+        TestProgram.writeScript(
                 settings.qemuImg(),
                 """
                 #!/bin/sh
@@ -45,7 +45,7 @@ class ImageSourceInspectorTest {
     }
 
     @Test
-    void rejectsExtentThatIsDiskOfAnotherVm() throws IOException {
+    void rejectsExtentThatBelongsToAnotherVm() throws IOException {
         Files.writeString(dir.resolve("db.raw"), "secret");
 
         assertThatThrownBy(() -> inspectWithExtent("db.raw"))

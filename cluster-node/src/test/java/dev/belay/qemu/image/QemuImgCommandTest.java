@@ -11,20 +11,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class QemuImgCommandTest {
-    private static QemuSettings withFakeProgram(Path directory, String script) {
-        var settings = TestSettings.in(directory).build();
-        TestProgram.write(settings.qemuImg(), "#!/bin/sh\n" + script + "\n");
+    private static QemuSettings settingsWithFakeQemuImg(Path directory, String script) {
+        var settings = TestSettings.builderIn(directory).build();
+        TestProgram.writeScript(settings.qemuImg(), "#!/bin/sh\n" + script + "\n");
         return settings;
     }
 
     @Test
-    void passesArgumentsInOrderAtALowPriority(@TempDir Path directory) {
+    void runsAtLowPriorityWithArgumentsInOrder(@TempDir Path directory) {
         var command =
-                QemuImgCommand.convert(withFakeProgram(directory, "printf '%s|' \"$@\"; nice"))
+                QemuImgCommand.convert(settingsWithFakeQemuImg(directory, "printf '%s|' \"$@\"; nice"))
                         .withLowPriority("-n", "39")
                         .withoutSmallHoles()
                         .withDirectWrites(true)
-                        .with("my disk");
+                        .withArgs("my disk");
         assertThat(command.toTool().run().output())
                 .isEqualTo("convert|-p|-S|1M|-t|none|my disk|19\n");
     }
@@ -32,7 +32,7 @@ class QemuImgCommandTest {
     @Test
     void streamsExtentsSeparatelyFromWarnings(@TempDir Path directory) {
         var settings =
-                withFakeProgram(directory, "echo slow >&2; echo '[{\"start\":0},{\"start\":512}]'");
+                settingsWithFakeQemuImg(directory, "echo slow >&2; echo '[{\"start\":0},{\"start\":512}]'");
         var starts = new ArrayList<Integer>();
         var result =
                 QemuImgCommand.of(settings, "map")

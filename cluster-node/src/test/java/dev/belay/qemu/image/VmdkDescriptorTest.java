@@ -18,12 +18,12 @@ class VmdkDescriptorTest {
 
     @Test
     void reportsDefectOnlyIfDescriptorIsNotUtf8() {
-        var legacy = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.ISO_8859_1));
-        var converted = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.UTF_8));
+        var latin1 = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.ISO_8859_1));
+        var utf8 = new VmdkDescriptor(TEXT.getBytes(StandardCharsets.UTF_8));
 
-        assertThat(legacy.defect().orElseThrow().remedy()).contains("iconv -f windows-1252");
-        assertThat(converted.defect()).isEmpty();
-        assertThat(converted.parent()).contains("Büro.vmdk").isEqualTo(legacy.parent());
+        assertThat(latin1.defect().orElseThrow().remedy()).contains("iconv -f windows-1252");
+        assertThat(utf8.defect()).isEmpty();
+        assertThat(utf8.parentPath()).contains("Büro.vmdk").isEqualTo(latin1.parentPath());
     }
 
     @Test

@@ -92,19 +92,19 @@ class DomainDefinitionTest {
     @Test
     void startDefinitionKeepsDiskIdButOmitsFile() {
         assertThat(
-                        new StartDefinition(parseSpec(XML.formatted("")), StartDirectory.random())
+                        new StartDefinition(parseSpec(XML.formatted("")), StartDirectory.withRandomName())
                                 .forQemu(List.of("tap0"), List.of())
-                                .xml())
+                                .toXml())
                 .contains("drive-scsi0-0-0-3", "tap0")
                 .doesNotContain("b.qcow2", "native");
     }
 
     @Test
-    void startDefinitionUsesPortableMonitorOption() {
+    void startDefinitionUsesQmpOptionInsteadOfMon() {
         assertThat(
-                        new StartDefinition(parseSpec(XML.formatted("")), StartDirectory.random())
+                        new StartDefinition(parseSpec(XML.formatted("")), StartDirectory.withRandomName())
                                 .forQemu(List.of("tap0"), List.of())
-                                .xml())
+                                .toXml())
                 .containsSubsequence("-qmp", "chardev:qmp0")
                 .doesNotContain("-mon");
     }
@@ -115,7 +115,7 @@ class DomainDefinitionTest {
         assertThat(
                         parseSpec(
                                         new DomainDefinition(XML)
-                                                .withFiles(
+                                                .xmlWithReplacedPaths(
                                                         Map.of(
                                                                 "/srv/a & b.qcow2",
                                                                 Path.of(pathWithMarkup))))
@@ -124,7 +124,7 @@ class DomainDefinitionTest {
     }
 
     @Test
-    void damagedDefinitionIsRejectedOrUsable() {
+    void damagedXmlIsRejectedOrYieldsValidStartDefinition() {
         var random = new Random(51);
         int usableCount = 0;
         for (int round = 0; round < 1000; round++) {
@@ -136,9 +136,9 @@ class DomainDefinitionTest {
                                         .delete(position, position + random.nextInt(12))
                                         .toString());
                 assertThat(
-                                new StartDefinition(spec, StartDirectory.random())
+                                new StartDefinition(spec, StartDirectory.withRandomName())
                                         .forQemu(List.of("tap0"), List.of())
-                                        .xml())
+                                        .toXml())
                         .contains("ticket");
                 usableCount++;
             } catch (HypervisorException e) {
@@ -153,14 +153,14 @@ class DomainDefinitionTest {
     void usesHostSwtpmOnlyIfTpmHasProfile(
             String profile, boolean usesBundledEmulator, @TempDir Path directory) {
         var bundledEmulator = directory.resolve("swtpm");
-        TestProgram.write(bundledEmulator, "#!/bin/sh\n");
+        TestProgram.writeScript(bundledEmulator, "#!/bin/sh\n");
         var tpm =
                 "<tpm><backend type='emulator'><profile name='%s'/></backend></tpm>"
                         .formatted(profile);
 
         var command =
                 TpmEmulator.command(
-                        TestSettings.in(directory).build(),
+                        TestSettings.builderIn(directory).build(),
                         parseSpec(XML.formatted(tpm)),
                         directory);
 
@@ -170,10 +170,10 @@ class DomainDefinitionTest {
     @Test
     void rejectsOldLibvirtAndQemuVersions() {
         var output = "Running hypervisor: QEMU 7.2.1\nRunning against daemon: ";
-        assertThat(Virsh.checkVersion(output + "9.0.0", false)).isEqualTo("9.0.0");
-        assertThatThrownBy(() -> Virsh.checkVersion(output + "8.10.0", false))
+        assertThat(Virsh.requireSupportedVersion(output + "9.0.0", false)).isEqualTo("9.0.0");
+        assertThatThrownBy(() -> Virsh.requireSupportedVersion(output + "8.10.0", false))
                 .hasMessageContaining("too old");
-        assertThatThrownBy(() -> Virsh.checkVersion(output + "9.0.0", true))
+        assertThatThrownBy(() -> Virsh.requireSupportedVersion(output + "9.0.0", true))
                 .hasMessageContaining("QEMU 10.0");
     }
 
@@ -184,8 +184,8 @@ class DomainDefinitionTest {
                 appArmorDir.resolve("abstractions/libvirt-qemu"),
                 "#include <local/abstractions/libvirt-qemu>");
         DurableFile.write(localRules, "/srv/** r,");
-        LibvirtHook.allowSockets(appArmorDir);
-        LibvirtHook.allowSockets(appArmorDir);
+        LibvirtHook.addAppArmorRule(appArmorDir);
+        LibvirtHook.addAppArmorRule(appArmorDir);
         assertThat(localRules)
                 .content()
                 .startsWith("/srv/** r,\n")

@@ -26,7 +26,7 @@ class CheckpointTrackerTest {
         simulateCheckpoint(1400, 30);
         simulateCheckpoint(1500, 40);
         simulateCheckpoint(1900, 50);
-        assertThat(tracker.count()).isEqualTo(4);
+        assertThat(tracker.checkpointCount()).isEqualTo(4);
         assertThat(tracker.divergenceCount()).isEqualTo(1);
         assertThat(tracker.pausedMillis()).isEqualTo(140);
         assertThat(tracker.sampleSince(0)).isEqualTo(new Sample(4, 1, Duration.ofMillis(40)));
@@ -65,6 +65,6 @@ class CheckpointTrackerTest {
     @Test
     void resumeWithoutStopIsNotCounted() {
         tracker.onEvent("RESUME", 5 * NANOS_PER_MILLI);
-        assertThat(tracker.count()).isZero();
+        assertThat(tracker.checkpointCount()).isZero();
     }
 }

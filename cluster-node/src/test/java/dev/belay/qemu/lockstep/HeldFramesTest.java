@@ -41,24 +41,24 @@ class HeldFramesTest {
 
     @BeforeEach
     void detectHeaderSize() {
-        heldFrames.accept(asSeenAtTap(HeldFrames.probe(), VNET_HEADER_BYTES));
+        heldFrames.onTapPacket(asSeenAtTap(HeldFrames.headerSizeProbe(), VNET_HEADER_BYTES));
     }
 
     @Test
     void ticketReleasesOnlyEarlierFrames() {
-        assertThat(heldFrames.accept(ipv6Frame(6, 1, 80))).isEmpty();
-        var firstTicket = heldFrames.ticket();
-        heldFrames.accept(ipv6Frame(6, 2, 80));
+        assertThat(heldFrames.onTapPacket(ipv6Frame(6, 1, 80))).isEmpty();
+        var firstTicket = heldFrames.createTicket();
+        heldFrames.onTapPacket(ipv6Frame(6, 2, 80));
 
-        var releasedFrames = heldFrames.accept(asSeenAtTap(firstTicket, VNET_HEADER_BYTES));
+        var releasedFrames = heldFrames.onTapPacket(asSeenAtTap(firstTicket, VNET_HEADER_BYTES));
 
-        var markedFrame = ipv6Frame(6, 1, 80);
-        markedFrame[16] = 1;
+        var frameMarkedAsReleased = ipv6Frame(6, 1, 80);
+        frameMarkedAsReleased[16] = 1;
         assertThat(releasedFrames).hasSize(1);
         assertThat(asSeenAtTap(releasedFrames.getFirst(), VNET_HEADER_BYTES))
-                .isEqualTo(markedFrame);
-        heldFrames.accept(markedFrame);
-        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), VNET_HEADER_BYTES)))
+                .isEqualTo(frameMarkedAsReleased);
+        heldFrames.onTapPacket(frameMarkedAsReleased);
+        assertThat(heldFrames.onTapPacket(asSeenAtTap(heldFrames.createTicket(), VNET_HEADER_BYTES)))
                 .hasSize(1);
         assertThat(heldFrames.isEmpty()).isTrue();
     }
@@ -66,49 +66,49 @@ class HeldFramesTest {
     @Test
     void ticketFromEarlierNodeProcessReleasesNothing() {
         var previousProcess = new HeldFrames(2);
-        previousProcess.accept(asSeenAtTap(HeldFrames.probe(), VNET_HEADER_BYTES));
-        previousProcess.accept(ipv6Frame(6, 1, 80));
-        heldFrames.accept(ipv6Frame(6, 1, 80));
+        previousProcess.onTapPacket(asSeenAtTap(HeldFrames.headerSizeProbe(), VNET_HEADER_BYTES));
+        previousProcess.onTapPacket(ipv6Frame(6, 1, 80));
+        heldFrames.onTapPacket(ipv6Frame(6, 1, 80));
 
-        assertThat(heldFrames.accept(asSeenAtTap(previousProcess.ticket(), VNET_HEADER_BYTES)))
+        assertThat(heldFrames.onTapPacket(asSeenAtTap(previousProcess.createTicket(), VNET_HEADER_BYTES)))
                 .isEmpty();
     }
 
     @Test
     void headerSizeChangeRequiresNewTicket() {
-        heldFrames.accept(ipv6Frame(6, 1, 80));
-        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), 0))).isEmpty();
+        heldFrames.onTapPacket(ipv6Frame(6, 1, 80));
+        assertThat(heldFrames.onTapPacket(asSeenAtTap(heldFrames.createTicket(), 0))).isEmpty();
         assertThat(heldFrames.needsTicket()).isFalse();
 
-        heldFrames.accept(asSeenAtTap(HeldFrames.probe(), 0));
+        heldFrames.onTapPacket(asSeenAtTap(HeldFrames.headerSizeProbe(), 0));
 
         assertThat(heldFrames.needsTicket()).isTrue();
-        assertThat(heldFrames.accept(asSeenAtTap(heldFrames.ticket(), 0))).hasSize(1);
+        assertThat(heldFrames.onTapPacket(asSeenAtTap(heldFrames.createTicket(), 0))).hasSize(1);
     }
 
     @Test
     void neighborDiscoveryIsNotHeldAndMemoryIsBounded() {
-        heldFrames.accept(ipv6Frame(58, 136, 80));
+        heldFrames.onTapPacket(ipv6Frame(58, 136, 80));
         assertThat(heldFrames.isEmpty()).isTrue();
 
         for (int i = 0; i < 100; i++) {
-            heldFrames.accept(ipv6Frame(6, i, 60_000));
+            heldFrames.onTapPacket(ipv6Frame(6, i, 60_000));
         }
-        assertThat(heldFrames.release(Long.MAX_VALUE))
-                .hasSizeBetween(60, HeldFrames.MAX_BYTES / 60_000);
+        assertThat(heldFrames.releaseUpTo(Long.MAX_VALUE))
+                .hasSizeBetween(60, HeldFrames.MAX_QUEUED_BYTES / 60_000);
     }
 
     @Test
     void guestOutputNeverReleasesFrames() {
         var random = new Random(1);
-        heldFrames.accept(ipv6Frame(6, 1, 80));
+        heldFrames.onTapPacket(ipv6Frame(6, 1, 80));
         for (int round = 0; round < Integer.getInteger("fuzz.rounds", 2000); round++) {
             var packet = new byte[random.nextInt(130)];
             random.nextBytes(packet);
             if (packet.length > 24) {
                 ByteBuffer.wrap(packet).putShort(22, random.nextBoolean() ? 0 : (short) 0x86dd);
             }
-            assertThat(heldFrames.accept(packet)).isEmpty();
+            assertThat(heldFrames.onTapPacket(packet)).isEmpty();
         }
     }
 }

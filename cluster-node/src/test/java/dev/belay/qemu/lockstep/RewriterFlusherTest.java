@@ -56,7 +56,7 @@ class RewriterFlusherTest {
                 flusher.flush();
                 await().atMost(TIMEOUT).until(this::hasQemuReadFromTap);
                 qmp.run("cont");
-                assertThat(qmp.status()).isEqualTo("running");
+                assertThat(qmp.runState()).isEqualTo("running");
                 assertThat(forwardedFrames.available())
                         .as("QEMU still holds the segment; otherwise the workaround is obsolete")
                         .isZero();

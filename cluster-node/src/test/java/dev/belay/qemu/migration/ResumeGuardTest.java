@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
@@ -54,7 +54,7 @@ class ResumeGuardTest {
     void neitherSideResumesUntilItsGuardIsRemoved(String qemuEnvVar) throws IOException {
         var source = startQemu(qemuEnvVar);
         var target = startQemu(qemuEnvVar, "-S", "-incoming", "defer");
-        new ResumeGuard(target).addToTarget();
+        new ResumeGuard(target).installOnTarget();
         var uri = "unix:" + dir.resolve("migration");
         target.setMigrationCapabilities(true, "return-path");
         target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
@@ -66,14 +66,14 @@ class ResumeGuardTest {
                                 .content()
                                 .containsPattern("(?s)\\bcont\\b.*\\bstop\\b"));
         migrate(source, uri);
-        await().atMost(TIMEOUT).until(() -> source.status().equals("postmigrate"));
+        await().atMost(TIMEOUT).until(() -> source.runState().equals("postmigrate"));
 
         for (var side : List.of(source, target, source, target)) {
             assertThatThrownBy(() -> side.run("cont"))
                     .hasMessageContaining("page cache still in use");
-            assertThat(side.status()).isNotEqualTo("running");
+            assertThat(side.runState()).isNotEqualTo("running");
         }
-        new ResumeGuard(source).removeFromSource();
+        new ResumeGuard(source).removeFromMigrationSource();
         assertResumes(source);
         new ResumeGuard(target).removeFromTarget();
         assertResumes(target);
@@ -96,12 +96,12 @@ class ResumeGuardTest {
         }
         await().atMost(TIMEOUT).until(() -> source.migrationStatus().equals("failed"));
 
-        new ResumeGuard(source).removeFromSource();
+        new ResumeGuard(source).removeFromMigrationSource();
         assertResumes(source);
     }
 
     private static void migrate(PairQmp source, String uri) {
-        new ResumeGuard(source).add();
+        new ResumeGuard(source).install();
         source.setMigrationCapabilities(true, "return-path", "pause-before-switchover");
         source.run("migrate", QmpClient.arguments().put("uri", uri));
         await().atMost(TIMEOUT).until(() -> source.migrationStatus().equals("pre-switchover"));
@@ -111,24 +111,24 @@ class ResumeGuardTest {
 
     private static void assertResumes(PairQmp qmp) {
         qmp.run("cont");
-        assertThat(qmp.status()).isEqualTo("running");
+        assertThat(qmp.runState()).isEqualTo("running");
     }
 
     private PairQmp startQemu(String qemuEnvVar, String... options) throws IOException {
-        var location = System.getenv(qemuEnvVar);
-        var libraries = location + "/usr/lib/x86_64-linux-gnu";
+        var qemuLocation = System.getenv(qemuEnvVar);
+        var libraries = qemuLocation + "/usr/lib/x86_64-linux-gnu";
         var socket = dir.resolve("qmp" + processes.size());
         var command =
                 new ArrayList<>(
                         qemuEnvVar.equals("BELAY_QEMU")
-                                ? List.of(location)
+                                ? List.of(qemuLocation)
                                 : List.of(
                                         "env",
                                         "QEMU_MODULE_DIR=" + libraries + "/qemu",
                                         libraries + "/ld-linux-x86-64.so.2",
                                         "--library-path",
                                         libraries,
-                                        location + "/usr/bin/qemu-system-x86_64"));
+                                        qemuLocation + "/usr/bin/qemu-system-x86_64"));
         command.addAll(List.of("-machine", "none", "-m", "4", "-nodefaults", "-display", "none"));
         command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));
         command.addAll(List.of(options));
@@ -150,7 +150,7 @@ class ResumeGuardTest {
                                 listener,
                                 QmpRecorder.toFile(Path.of(socket + ".log"))));
         return new PairQmp(
-                new RunRight(
+                new ReplicaId(
                         new VmName("web"),
                         new Epoch(1),
                         new ServerName("alpha"),

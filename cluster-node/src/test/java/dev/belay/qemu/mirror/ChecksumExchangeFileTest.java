@@ -35,37 +35,37 @@ class ChecksumExchangeFileTest {
         checksums = DiskChecksums.of(diskFile, 1, (_, _) -> {});
     }
 
-    private Path path() {
+    private Path exchangePath() {
         return dir.resolve("checksums");
     }
 
     private void writeRequest(long requestId) throws IOException {
-        try (var file = new RandomAccessFile(path().toFile(), "rw")) {
+        try (var file = new RandomAccessFile(exchangePath().toFile(), "rw")) {
             file.write(ChecksumExchangeFile.encodeRequest(requestId));
         }
     }
 
-    private byte[] read() throws IOException {
-        return Files.readAllBytes(path());
+    private byte[] readExchangeFile() throws IOException {
+        return Files.readAllBytes(exchangePath());
     }
 
     @Test
-    void requestYieldsProgressAndThenChecksums() throws IOException {
-        try (var file = ChecksumExchangeFile.create(path(), DISK_BYTES)) {
+    void responseReportsProgressUntilChecksumsAreWritten() throws IOException {
+        try (var file = ChecksumExchangeFile.create(exchangePath(), DISK_BYTES)) {
             assertThat(file.readRequestId()).isZero();
             writeRequest(68);
             assertThat(file.readRequestId()).isEqualTo(68);
 
             file.writeProgress(DISK_BYTES, 3, 7);
-            assertThat(ResponseHeader.parse(read()).doneBytes()).isEqualTo(3);
-            assertThat(ResponseHeader.parse(read()).totalBytes()).isEqualTo(7);
-            assertThat(ResponseHeader.parse(read()).requestId()).isZero();
+            assertThat(ResponseHeader.parse(readExchangeFile()).doneBytes()).isEqualTo(3);
+            assertThat(ResponseHeader.parse(readExchangeFile()).totalBytes()).isEqualTo(7);
+            assertThat(ResponseHeader.parse(readExchangeFile()).requestId()).isZero();
 
             file.writeResponse(68, checksums);
-            ResponseHeader.parse(read()).requireMatch(68, DISK_BYTES);
+            ResponseHeader.parse(readExchangeFile()).requireMatch(68, DISK_BYTES);
             assertThat(
                             ByteBuffer.wrap(
-                                    read(),
+                                    readExchangeFile(),
                                     ChecksumExchangeFile.CHECKSUMS_OFFSET,
                                     DiskChecksums.totalHashBytes(DISK_BYTES)))
                     .isEqualTo(checksums.bytes());
@@ -78,23 +78,23 @@ class ChecksumExchangeFileTest {
      */
     @Test
     void rejectsResponseToEarlierRequest() throws IOException {
-        try (var file = ChecksumExchangeFile.create(path(), DISK_BYTES)) {
+        try (var file = ChecksumExchangeFile.create(exchangePath(), DISK_BYTES)) {
             file.writeResponse(68, checksums);
             writeRequest(69);
-            assertThatThrownBy(() -> ResponseHeader.parse(read()).requireMatch(69, DISK_BYTES))
+            assertThatThrownBy(() -> ResponseHeader.parse(readExchangeFile()).requireMatch(69, DISK_BYTES))
                     .hasMessageContaining("expected checksums");
             file.writeProgress(DISK_BYTES, 0, 7);
-            assertThatThrownBy(() -> ResponseHeader.parse(read()).requireMatch(68, DISK_BYTES))
+            assertThatThrownBy(() -> ResponseHeader.parse(readExchangeFile()).requireMatch(68, DISK_BYTES))
                     .hasMessageContaining("expected checksums");
         }
     }
 
     @Test
     void rejectsResponseForDifferentDiskSize() throws IOException {
-        try (var file = ChecksumExchangeFile.create(path(), DISK_BYTES)) {
+        try (var file = ChecksumExchangeFile.create(exchangePath(), DISK_BYTES)) {
             file.writeResponse(68, checksums);
             assertThatThrownBy(
-                            () -> ResponseHeader.parse(read()).requireMatch(68, DISK_BYTES + 512))
+                            () -> ResponseHeader.parse(readExchangeFile()).requireMatch(68, DISK_BYTES + 512))
                     .hasMessageContaining("expected checksums");
         }
     }

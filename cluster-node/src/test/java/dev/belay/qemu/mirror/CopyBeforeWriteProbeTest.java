@@ -41,18 +41,18 @@ class CopyBeforeWriteProbeTest {
         try (var qemu = new BareQemu(dir, "-S")) {
             var qmp = qemu.qmp();
             assertThat(CopyBeforeWriteProbe.isSupported(qmp)).isTrue();
-            addFile(qmp, "source");
-            addFile(qmp, "target");
+            addFileBlockNode(qmp, "source");
+            addFileBlockNode(qmp, "target");
             addErrorInjector(qmp, injectError);
             addThrottle(qmp);
             qmp.run("blockdev-backup", backupJobArgs());
             // This write forces a copy of the old block long before the job reaches it.
             write(qmp, "cbw-filter", OFFSET_NEAR_END);
-            await().atMost(TIMEOUT).until(() -> job(qmp).path("status").asText().equals("pending"));
-            assertThat(job(qmp).has("error")).isFalse();
+            await().atMost(TIMEOUT).until(() -> backupJob(qmp).path("status").asText().equals("pending"));
+            assertThat(backupJob(qmp).has("error")).isFalse();
             assertThat(new CopyBeforeWriteProbe(qmp, "cbw-filter").isSnapshotIntact())
                     .isEqualTo(!injectError);
-            assertThat(qmp.nodes()).doesNotContainKey("probe");
+            assertThat(qmp.blockNodes()).doesNotContainKey("probe");
         }
     }
 
@@ -73,11 +73,11 @@ class CopyBeforeWriteProbeTest {
         return args;
     }
 
-    private static JsonNode job(PairQmp qmp) throws IOException {
-        return Objects.requireNonNull(qmp.jobs().get("copy"));
+    private static JsonNode backupJob(PairQmp qmp) throws IOException {
+        return Objects.requireNonNull(qmp.blockJobs().get("copy"));
     }
 
-    private void addFile(PairQmp qmp, String name) throws IOException {
+    private void addFileBlockNode(PairQmp qmp, String name) throws IOException {
         var bytes = new byte[DISK_BYTES];
         Arrays.fill(bytes, (byte) name.charAt(0));
         qmp.run(

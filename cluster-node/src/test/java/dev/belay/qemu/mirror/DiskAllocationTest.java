@@ -17,7 +17,7 @@ class DiskAllocationTest {
 
     @TempDir private Path directory;
 
-    private DiskAllocation sparseDisk(long size, long... dataOffsets) throws IOException {
+    private DiskAllocation allocationOfSparseDisk(long size, long... dataOffsets) throws IOException {
         var path = directory.resolve("root.raw");
         try (var file = new RandomAccessFile(path.toFile(), "rw")) {
             file.setLength(size);
@@ -26,35 +26,35 @@ class DiskAllocationTest {
                 file.write(new byte[(int) MIB]);
             }
         }
-        return DiskAllocation.of(path, () -> {});
+        return DiskAllocation.scan(path, () -> {});
     }
 
     @Test
     void progressExcludesHoles() throws IOException {
-        var allocation = sparseDisk(4 * GIB, 0, 3 * GIB);
+        var allocation = allocationOfSparseDisk(4 * GIB, 0, 3 * GIB);
 
-        assertThat(allocation.totalBytes()).isEqualTo(2 * MIB);
-        assertThat(allocation.bytesBefore(MIB / 2)).isEqualTo(MIB / 2);
-        assertThat(allocation.bytesBefore(3 * GIB)).isEqualTo(MIB);
-        assertThat(allocation.bytesBefore(3 * GIB + MIB / 2)).isEqualTo(MIB + MIB / 2);
-        assertThat(allocation.bytesBefore(4 * GIB)).isEqualTo(2 * MIB);
+        assertThat(allocation.totalDataBytes()).isEqualTo(2 * MIB);
+        assertThat(allocation.dataBytesBefore(MIB / 2)).isEqualTo(MIB / 2);
+        assertThat(allocation.dataBytesBefore(3 * GIB)).isEqualTo(MIB);
+        assertThat(allocation.dataBytesBefore(3 * GIB + MIB / 2)).isEqualTo(MIB + MIB / 2);
+        assertThat(allocation.dataBytesBefore(4 * GIB)).isEqualTo(2 * MIB);
     }
 
     @Test
     void emptyDiskHasNothingToCopy() throws IOException {
-        assertThat(sparseDisk(4 * GIB).totalBytes()).isZero();
+        assertThat(allocationOfSparseDisk(4 * GIB).totalDataBytes()).isZero();
     }
 
     /** A 2 TiB disk holds 2 MiB of data, half of which is copied in four seconds. */
     @Test
     void remainingTimeExcludesHoles() throws IOException {
-        var allocation = sparseDisk(2048 * GIB, 0, 1024 * GIB);
+        var allocation = allocationOfSparseDisk(2048 * GIB, 0, 1024 * GIB);
         var estimator = new CopyTimeEstimator();
 
         for (int second = 0; second <= 4; second++) {
-            long copiedBytes = allocation.bytesBefore(second * allocation.totalBytes() / 8);
+            long copiedBytes = allocation.dataBytesBefore(second * allocation.totalDataBytes() / 8);
             estimator.recordProgress(
-                    copiedBytes, allocation.totalBytes() - copiedBytes, Duration.ofSeconds(second));
+                    copiedBytes, allocation.totalDataBytes() - copiedBytes, Duration.ofSeconds(second));
         }
 
         assertThat(estimator.remainingTime()).contains(Duration.ofSeconds(4));

@@ -48,20 +48,20 @@ class MirrorMonitorTest {
 
     private static List<String> monitorUntilLost(
             Duration timeout, FakeDaemon daemon, AtomicInteger attempts) throws IOException {
-        try (var server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+        try (var listener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             Thread.ofPlatform()
                     .daemon()
                     .start(() -> {
                         try {
                             while (true) {
-                                var connection = server.accept();
+                                var connection = listener.accept();
                                 daemon.handle(connection, attempts.incrementAndGet());
                             }
                         } catch (IOException e) {
                             // The server socket was closed.
                         }
                     });
-            return monitorUntilLost(timeout, server.getLocalPort(), _ -> true);
+            return monitorUntilLost(timeout, listener.getLocalPort(), _ -> true);
         }
     }
 
@@ -115,13 +115,13 @@ class MirrorMonitorTest {
      * rather than the mirror.
      */
     @Test
-    void lossIsNotReportedWithoutQuorumContact() throws IOException {
-        try (var silentServer = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+    void lossReportIsDelayedUntilQuorumIsReachable() throws IOException {
+        try (var silentListener = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
             var quorumChecks = new AtomicInteger();
             assertThat(
                             monitorUntilLost(
                                     SHORT_TIMEOUT,
-                                    silentServer.getLocalPort(),
+                                    silentListener.getLocalPort(),
                                     _ -> quorumChecks.incrementAndGet() > 3))
                     .singleElement()
                     .asString()

@@ -10,7 +10,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ForwardRulesTest {
     /** Evaluates Docker's default rule set with an additional rule. */
-    private static List<String> blockingTablesWithDocker(String rule) {
+    private static List<String> blockingTablesWithDocker(String extraRule) {
         return ForwardRules.findBlockingTables(
                 """
                 table ip nat {
@@ -35,7 +35,7 @@ class ForwardRulesTest {
                 	}
                 }
                 """
-                        .formatted(rule),
+                        .formatted(extraRule),
                 Set.of("br0"));
     }
 
@@ -46,8 +46,8 @@ class ForwardRulesTest {
                 "iifname \"virbr*\" counter packets 0 bytes 0 accept",
                 "meta l4proto icmp counter packets 0 bytes 0 accept"
             })
-    void reportsTableThatDropsVmTraffic(String rule) {
-        assertThat(blockingTablesWithDocker(rule)).containsExactly("ip filter");
+    void reportsTableThatDropsVmTraffic(String extraRule) {
+        assertThat(blockingTablesWithDocker(extraRule)).containsExactly("ip filter");
     }
 
     @ParameterizedTest
@@ -60,8 +60,8 @@ class ForwardRulesTest {
                 "ip saddr 10.0.0.0/8 accept",
                 "counter packets 7 bytes 420 accept"
             })
-    void ignoresTableThatMayAcceptVmTraffic(String rule) {
-        assertThat(blockingTablesWithDocker(rule)).isEmpty();
+    void ignoresTableThatMayAcceptVmTraffic(String extraRule) {
+        assertThat(blockingTablesWithDocker(extraRule)).isEmpty();
     }
 
     @Test
@@ -91,7 +91,7 @@ class ForwardRulesTest {
     }
 
     @Test
-    void acceptsFirewallThatForwardsEverything() {
+    void ignoresTableThatForwardsEverything() {
         assertThat(
                         ForwardRules.findBlockingTables(
                                 """

@@ -36,23 +36,23 @@ class OpenTapSetTest {
     @Test
     void addsTapThenChangesItsTimeoutThenRemovesIt() {
         assertThat(openTaps.renew(Map.of("tap0", 1_000_000L, "tap1", 1_000_000L))).isEmpty();
-        assertThat(elements()).contains("\"tap0\" timeout 16m40s").contains("\"tap1\"");
+        assertThat(listSet()).contains("\"tap0\" timeout 16m40s").contains("\"tap1\"");
         assertThat(openTaps.renew(Map.of("tap0", 2_000_000L))).isEmpty();
-        assertThat(elements()).contains("\"tap0\" timeout 33m20s");
+        assertThat(listSet()).contains("\"tap0\" timeout 33m20s");
         assertThat(openTaps.renew(Map.of("tap0", 500_000L))).isEmpty();
-        assertThat(elements()).contains("\"tap0\" timeout 8m20s");
+        assertThat(listSet()).contains("\"tap0\" timeout 8m20s");
         assertThat(openTaps.remove(List.of("tap0", "never-added"))).isEmpty();
-        assertThat(elements()).doesNotContain("tap0").contains("\"tap1\"");
+        assertThat(listSet()).doesNotContain("tap0").contains("\"tap1\"");
     }
 
     @Test
     void renewsManyTapsInOneUpdate() {
-        var taps = new java.util.HashMap<String, Long>();
+        var timeoutsByTap = new java.util.HashMap<String, Long>();
         for (var i = 0; i < 400; i++) {
-            taps.put("blytap-%08d".formatted(i), 1_000_000L);
+            timeoutsByTap.put("blytap-%08d".formatted(i), 1_000_000L);
         }
-        assertThat(openTaps.renew(taps)).isEmpty();
-        assertThat(elements()).contains("blytap-00000399");
+        assertThat(openTaps.renew(timeoutsByTap)).isEmpty();
+        assertThat(listSet()).contains("blytap-00000399");
     }
 
     @Test
@@ -74,7 +74,7 @@ class OpenTapSetTest {
         assertThat(openTaps.renew(Map.of("tap0", 1_000_000L))).isEmpty();
     }
 
-    private String elements() {
+    private String listSet() {
         return nft("list set netdev %s open\n".formatted(table));
     }
 

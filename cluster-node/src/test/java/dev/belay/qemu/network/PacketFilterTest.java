@@ -38,7 +38,7 @@ class PacketFilterTest {
         Taps.delete(TAPS);
     }
 
-    private boolean tryOpen() {
+    private boolean grantLeaseAndCheckOpen() {
         filter.openAndWait(TAPS, BootClock.nanos() + Duration.ofSeconds(30).toNanos());
         var setListing =
                 Tool.run(
@@ -50,9 +50,9 @@ class PacketFilterTest {
 
     @Test
     void closedTapReopensWithNextLeaseGrant() {
-        assertThat(tryOpen()).isTrue();
-        filter.closeUntilGrant(TAPS);
-        assertThat(tryOpen()).isTrue();
+        assertThat(grantLeaseAndCheckOpen()).isTrue();
+        filter.closeUntilLeaseGranted(TAPS);
+        assertThat(grantLeaseAndCheckOpen()).isTrue();
     }
 
     /**
@@ -62,9 +62,9 @@ class PacketFilterTest {
     @Test
     void mutedTapStaysClosedAfterHostPauseAndNewGrant() {
         filter.mute(TAPS);
-        filter.closeUntilGrant(TAPS);
-        assertThatThrownBy(this::tryOpen).hasMessageContaining("Timed out opening");
+        filter.closeUntilLeaseGranted(TAPS);
+        assertThatThrownBy(this::grantLeaseAndCheckOpen).hasMessageContaining("Timed out opening");
         filter.unmute(TAPS);
-        assertThat(tryOpen()).isTrue();
+        assertThat(grantLeaseAndCheckOpen()).isTrue();
     }
 }

@@ -14,7 +14,7 @@ class SpanningTreeTest {
     @SuppressWarnings("NullAway.Init")
     Path bridgeSysfsDir;
 
-    private Duration forwardingDelay(int stpState, int delayCentiseconds) throws IOException {
+    private Duration timeUntilForwarding(int stpState, int delayCentiseconds) throws IOException {
         Files.writeString(bridgeSysfsDir.resolve("stp_state"), stpState + "\n");
         Files.writeString(bridgeSysfsDir.resolve("forward_delay"), delayCentiseconds + "\n");
         return SpanningTree.timeUntilForwarding(bridgeSysfsDir);
@@ -22,14 +22,14 @@ class SpanningTreeTest {
 
     @Test
     void delayCoversListeningAndLearningPhases() throws IOException {
-        assertThat(forwardingDelay(1, 1500)).isEqualTo(Duration.ofSeconds(30));
-        assertThat(forwardingDelay(2, 200)).isEqualTo(Duration.ofSeconds(4));
+        assertThat(timeUntilForwarding(1, 1500)).isEqualTo(Duration.ofSeconds(30));
+        assertThat(timeUntilForwarding(2, 200)).isEqualTo(Duration.ofSeconds(4));
     }
 
     @Test
-    void delayIsZeroWithoutStpOrForwardDelay() throws IOException {
-        assertThat(forwardingDelay(0, 1500)).isZero();
-        assertThat(forwardingDelay(1, 0)).isZero();
+    void forwardsAtOnceIfStpIsOffOrForwardDelayIsZero() throws IOException {
+        assertThat(timeUntilForwarding(0, 1500)).isZero();
+        assertThat(timeUntilForwarding(1, 0)).isZero();
     }
 
     @Test

@@ -44,8 +44,8 @@ class TapsTest {
     void attachIsIdempotentAndCanSwitchBridges() throws IOException {
         for (var bridge : List.of(BRIDGE, BRIDGE, OTHER_BRIDGE)) {
             Taps.attach(TAP, bridge);
-            assertThat(sysfsFile("master").toRealPath()).endsWithRaw(Path.of(bridge));
-            assertThat(Integer.decode(Files.readString(sysfsFile("flags")).strip()) & 1)
+            assertThat(tapAttributeFile("master").toRealPath()).endsWithRaw(Path.of(bridge));
+            assertThat(Integer.decode(Files.readString(tapAttributeFile("flags")).strip()) & 1)
                     .as("interface is up")
                     .isEqualTo(1);
         }
@@ -110,7 +110,7 @@ class TapsTest {
         ip("link", "set", TAP, "nomaster");
 
         assertThat(GuestNics.repair(List.of(TAP), nics)).isEmpty();
-        assertThat(sysfsFile("master").toRealPath()).endsWithRaw(Path.of(BRIDGE));
+        assertThat(tapAttributeFile("master").toRealPath()).endsWithRaw(Path.of(BRIDGE));
 
         Taps.delete(List.of(BRIDGE));
         assertThat(GuestNics.repair(List.of(TAP), nics).orElseThrow())
@@ -135,7 +135,7 @@ class TapsTest {
                                                     "52:54:00:00:00:01",
                                                     Optional.empty()))))
                     .isEmpty();
-            assertThat(Files.readString(sysfsFile("mtu")).strip()).isEqualTo("9000");
+            assertThat(Files.readString(tapAttributeFile("mtu")).strip()).isEqualTo("9000");
         }
     }
 
@@ -145,7 +145,7 @@ class TapsTest {
         assertThat(result.isSuccess()).as(result.output()).isTrue();
     }
 
-    private static Path sysfsFile(String attribute) {
+    private static Path tapAttributeFile(String attribute) {
         return Path.of("/sys/class/net", TAP, attribute);
     }
 }

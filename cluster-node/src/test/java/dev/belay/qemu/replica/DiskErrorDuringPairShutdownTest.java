@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.qemu.qmp.ScriptedQmpServer;
@@ -36,7 +36,7 @@ class DiskErrorDuringPairShutdownTest {
     private Path dir;
 
     @Test
-    void reportsDiskFailureAfterReplicaLeavesPair() throws Exception {
+    void reportsEarlierDiskErrorOnceReplicaHasLeftPair() throws Exception {
         var fixture = new RunningReplicaFixture(dir);
         var script =
                 qmpScript(
@@ -56,8 +56,8 @@ class DiskErrorDuringPairShutdownTest {
             var replica = fixture.createReplica(dummyProcess.pid());
             var listener = new ClosingPairListener();
             replica.setPairRole(
-                    new PairRole.Borrower(
-                            new RunRight(
+                    new PairRole.DiskBorrower(
+                            new ReplicaId(
                                     new VmName("web"),
                                     new Epoch(8),
                                     new ServerName("bravo"),
@@ -108,7 +108,7 @@ class DiskErrorDuringPairShutdownTest {
         }
 
         @Override
-        public boolean isBorrowing() {
+        public boolean isBorrowingMirrorDisks() {
             return false;
         }
 

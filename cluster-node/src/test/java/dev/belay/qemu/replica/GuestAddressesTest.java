@@ -22,7 +22,7 @@ class GuestAddressesTest {
                                 """);
 
         var nics =
-                GuestAddresses.addressesByNic(
+                GuestAddressChannel.addressesByNic(
                         List.of(new NicSpec("br0", "52:54:00:ab:34:56", Optional.empty())),
                         agentReply);
 

@@ -29,7 +29,7 @@ class GuestClockTest {
     private Replica replica;
     private Process dummyProcess;
     private FakeGuestAgent agent;
-    private GuestClock clock;
+    private GuestClock guestClock;
 
     @BeforeEach
     void setUp() throws IOException {
@@ -37,7 +37,7 @@ class GuestClockTest {
         dummyProcess = new ProcessBuilder("sleep", "1000").start();
         replica = fixture.createReplica(dummyProcess.pid(), true);
         agent = new FakeGuestAgent(fixture.files().agentSocket());
-        clock = new GuestClock(replica);
+        guestClock = new GuestClock(replica);
     }
 
     @AfterEach
@@ -55,7 +55,7 @@ class GuestClockTest {
     void setsClockInitiallyAndAfterShortPausesAccumulate() {
         var before = Instant.now();
 
-        clock.start();
+        guestClock.start();
 
         awaitUntil(() -> agent.clockUpdates.size() == 1);
         assertThat(agent.clockUpdates.getFirst()).isBetween(before, Instant.now());
@@ -71,7 +71,7 @@ class GuestClockTest {
     void doesNotSetClockBackward() {
         agent.guestTime = Instant.now().plus(Duration.ofHours(1));
 
-        clock.start();
+        guestClock.start();
 
         awaitUntil(() -> agent.commands.contains("guest-get-time"));
         // A second query proves that the first attempt has finished.
@@ -84,42 +84,42 @@ class GuestClockTest {
     void reportsLagUntilAgentSetsClock() {
         agent.refusesToSetTime = true;
         simulatePause(Duration.ofMillis(900));
-        clock.start();
+        guestClock.start();
         awaitUntil(() -> commandCount("guest-set-time") >= 2);
-        assertThat(clock.lag()).as("a lag below one second is not reported").isEmpty();
+        assertThat(guestClock.uncorrectedLag()).as("a lag below one second is not reported").isEmpty();
 
         simulatePause(Duration.ofSeconds(2));
 
-        assertThat(clock.lag()).contains(Duration.ofMillis(2900));
+        assertThat(guestClock.uncorrectedLag()).contains(Duration.ofMillis(2900));
 
         agent.refusesToSetTime = false;
 
-        awaitUntil(() -> clock.lag().isEmpty());
+        awaitUntil(() -> guestClock.uncorrectedLag().isEmpty());
         assertThat(agent.clockUpdates).hasSize(1);
     }
 
     @Test
-    void markLagUnknownAndGuestResetDiscardEarlierPauses() {
+    void discardsEarlierPausesWhenLagBecomesUnknownOrGuestResets() {
         agent.refusesToSetTime = true;
-        clock.start();
+        guestClock.start();
         awaitUntil(() -> commandCount("guest-set-time") >= 2);
 
         simulatePause(Duration.ofHours(1));
-        clock.markLagUnknown();
+        guestClock.markLagUnknown();
         simulatePause(Duration.ofSeconds(2));
 
-        assertThat(clock.lag()).contains(Duration.ofSeconds(2));
+        assertThat(guestClock.uncorrectedLag()).contains(Duration.ofSeconds(2));
 
-        clock.onEvent("RESET", System.nanoTime());
+        guestClock.onQmpEvent("RESET", System.nanoTime());
 
-        assertThat(clock.lag()).isEmpty();
+        assertThat(guestClock.uncorrectedLag()).isEmpty();
     }
 
     @Test
     void guestResetDuringClockUpdateDoesNotHideLaterPauses() {
-        agent.onSetTime = () -> clock.onEvent("RESET", System.nanoTime());
+        agent.onSetTime = () -> guestClock.onQmpEvent("RESET", System.nanoTime());
         simulatePause(Duration.ofHours(1));
-        clock.start();
+        guestClock.start();
         awaitUntil(() -> agent.clockUpdates.size() == 1);
 
         awaitUntil(() -> {
@@ -132,13 +132,13 @@ class GuestClockTest {
     void reportsNoLagBeforeFirstAttemptToSetClock() {
         simulatePause(Duration.ofSeconds(10));
 
-        assertThat(clock.lag()).isEmpty();
+        assertThat(guestClock.uncorrectedLag()).isEmpty();
     }
 
     private void simulatePause(Duration duration) {
         long now = System.nanoTime();
-        clock.onEvent("STOP", now);
-        clock.onEvent("RESUME", now + duration.toNanos());
+        guestClock.onQmpEvent("STOP", now);
+        guestClock.onQmpEvent("RESUME", now + duration.toNanos());
     }
 
     private int commandCount(String command) {

@@ -70,10 +70,10 @@ class QemuInternalErrorTest {
                         STOP_EVENT,
                         statusQuery(4),
                         statusReply("internal-error", 4));
-        try (var server = new ScriptedQmpServer(fixture.files().qmpSocket(Role.QEMU), script)) {
+        try (var qmpServer = new ScriptedQmpServer(fixture.files().qmpSocket(Role.QEMU), script)) {
             var replica = fixture.createReplica(dummyProcess.pid());
             replica.connections().reattach(TIMEOUT);
-            assertThat(server.completion()).succeedsWithin(TIMEOUT);
+            assertThat(qmpServer.completion()).succeedsWithin(TIMEOUT);
             assertTerminated(replica, dummyProcess.toHandle());
         }
     }
@@ -84,7 +84,7 @@ class QemuInternalErrorTest {
      */
     @Test
     @Tag("failover")
-    void reattachKillsReplicaThatIsInInternalErrorState() throws Exception {
+    void reattachKillsReplicaInInternalErrorState() throws Exception {
         var stateFile = dir.resolve("state");
         try (var sourceQemu = new BareQemu(dir, "-S")) {
             sourceQemu.qmp().run("migrate", QmpClient.arguments().put("uri", "file:" + stateFile));
@@ -93,11 +93,11 @@ class QemuInternalErrorTest {
                     .until(() -> sourceQemu.qmp().migrationStatus().equals("completed"));
         }
         setRunStateToInternalError(stateFile);
-        var monitor = "unix:" + fixture.files().qmpSocket(Role.QEMU) + ",server=on,wait=off";
-        try (var qemu = new BareQemu(dir, "-qmp", monitor, "-incoming", "file:" + stateFile)) {
+        var qmpAddress = "unix:" + fixture.files().qmpSocket(Role.QEMU) + ",server=on,wait=off";
+        try (var qemu = new BareQemu(dir, "-qmp", qmpAddress, "-incoming", "file:" + stateFile)) {
             Awaitility.await()
                     .atMost(TIMEOUT)
-                    .until(() -> qemu.qmp().status().equals("internal-error"));
+                    .until(() -> qemu.qmp().runState().equals("internal-error"));
             var replica = fixture.createReplica(qemu.process().pid());
             replica.connections().reattach(TIMEOUT);
             assertTerminated(replica, qemu.process());

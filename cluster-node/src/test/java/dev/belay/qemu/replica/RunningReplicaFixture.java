@@ -2,11 +2,11 @@ package dev.belay.qemu.replica;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
-import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.SettingsWithoutQemu;
 import dev.belay.qemu.disk.DiskCopyFiles;
 import dev.belay.qemu.network.PacketFilter;
 import dev.belay.qemu.runtime.Manifest;
@@ -29,8 +29,8 @@ import java.util.stream.Stream;
  * events. Any process can take the place of QEMU.
  */
 final class RunningReplicaFixture {
-    private static final RunRight RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId REPLICA_ID =
+            new ReplicaId(
                     new VmName("web"), new Epoch(7), new ServerName("alpha"), new Incarnation(1));
 
     private final Path dir;
@@ -39,7 +39,7 @@ final class RunningReplicaFixture {
 
     RunningReplicaFixture(Path dir) throws IOException {
         this.dir = dir;
-        this.files = ReplicaFiles.of(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        this.files = ReplicaFiles.of(dir, REPLICA_ID.vm(), REPLICA_ID.epoch());
         Files.createDirectories(files.dir());
     }
 
@@ -76,13 +76,13 @@ final class RunningReplicaFixture {
     }
 
     Replica createReplica(long pid, boolean hasGuestAgent) throws IOException {
-        var spec = VmSpec.of(RUN_RIGHT.vm(), 64).withPriority(0).withGuestAgent(hasGuestAgent);
+        var spec = VmSpec.of(REPLICA_ID.vm(), 64).withPriority(0).withGuestAgent(hasGuestAgent);
         var process = ProcessId.of(pid).orElseThrow();
         var manifest =
-                Manifest.starting(RUN_RIGHT, spec, List.of(), List.of())
+                Manifest.starting(REPLICA_ID, spec, List.of(), List.of())
                         .withQemu(new WatchedProcess(process, process))
                         .toRunning();
-        var settings = NoQemuSettings.create(dir, Optional.empty());
+        var settings = SettingsWithoutQemu.create(dir, Optional.empty());
         var cleaner =
                 new ReplicaCleaner(
                         new PacketFilter("belay_test", Duration.ofMillis(250)),

@@ -24,7 +24,7 @@ class WindowsTimeTest {
         assertThat(QemuCommand.environment(spec, now)).isEmpty();
         assertThat(
                         QemuCommand.environment(
-                                spec.withHardware(Hardware.LEGACY.withTimeZone(Optional.of(zone))),
+                                spec.withHardware(Hardware.UNSPECIFIED.withTimeZone(Optional.of(zone))),
                                 now))
                 .containsExactly(expected);
     }
@@ -36,7 +36,7 @@ class WindowsTimeTest {
         "WINDOWS, 60, false",
         "WINDOWS, 18000, true"
     })
-    void setsClockBackwardOnlyIfWindowsGuestIsFarAhead(
+    void correctsClockIfGuestIsBehindOrWindowsGuestIsFarAhead(
             GuestOs guestOs, int secondsAhead, boolean needsCorrection) {
         assertThat(
                         GuestClock.needsCorrection(

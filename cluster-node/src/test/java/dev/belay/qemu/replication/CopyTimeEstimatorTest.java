@@ -23,7 +23,7 @@ class CopyTimeEstimatorTest {
     }
 
     @Test
-    void estimateIsAvailableAfterFewSeconds() {
+    void estimateNeedsSeveralSecondsOfProgress() {
         simulateCopy(1, 100, 10_000);
         assertThat(estimator.remainingTime()).isEmpty();
         simulateCopy(3, 100, 10_000);

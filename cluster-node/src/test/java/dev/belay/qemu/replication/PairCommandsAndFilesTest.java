@@ -8,7 +8,7 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.PairAddress;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -49,11 +49,11 @@ import org.junit.jupiter.api.io.TempDir;
 class PairCommandsAndFilesTest {
     private static final DiskSpec ROOT_DISK =
             new DiskSpec("root", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
-    private static final RunRight PRIMARY_RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId PRIMARY =
+            new ReplicaId(
                     new VmName("web"), new Epoch(7), new ServerName("alpha"), new Incarnation(3));
-    private static final RunRight SECONDARY_RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId SECONDARY =
+            new ReplicaId(
                     new VmName("web"), new Epoch(8), new ServerName("beta"), new Incarnation(1));
 
     @TempDir
@@ -81,7 +81,7 @@ class PairCommandsAndFilesTest {
     }
 
     private static VmSpec spec(DiskSpec... disks) {
-        return VmSpec.of(SECONDARY_RUN_RIGHT.vm(), 512)
+        return VmSpec.of(SECONDARY.vm(), 512)
                 .withCpus(2)
                 .withBoot(Optional.of(new KernelBoot("/boot/k", "/boot/i", "quiet")))
                 .withDisks(List.of(disks))
@@ -132,19 +132,19 @@ class PairCommandsAndFilesTest {
         var settings = settings(Path.of("/run/belay"), Path.of("/var/lib/belay"));
         var manifest =
                 Manifest.starting(
-                                SECONDARY_RUN_RIGHT, spec(ROOT_DISK), List.of("bly0.0"), List.of())
+                                SECONDARY, spec(ROOT_DISK), List.of("bly0.0"), List.of())
                         .withNbdPort(4711);
         var files =
                 ReplicaFiles.of(
-                        settings.runDir(), SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
-        var args = PairCommand.secondaryArgs(settings, "pc-i440fx-11.1", manifest, files);
+                        settings.runDir(), SECONDARY.vm(), SECONDARY.epoch());
+        var args = PairQemuArguments.secondaryArgs(settings, "pc-i440fx-11.1", manifest, files);
         assertThat(String.join(" ", args).replace(" -", "\n-") + "\n")
                 .isEqualTo(EXPECTED_SECONDARY_COMMAND);
         var standaloneArgs =
                 QemuCommand.qemuArgs(
                         settings,
                         "pc-i440fx-11.1",
-                        SECONDARY_RUN_RIGHT,
+                        SECONDARY,
                         spec(ROOT_DISK),
                         files,
                         List.of("bly0.0"),
@@ -159,17 +159,17 @@ class PairCommandsAndFilesTest {
     @Test
     void primaryWriteMustSucceedOnBothCopies() {
         JsonNode quorum =
-                PairCommand.quorumNode(
+                PairQemuArguments.quorumNode(
                         0,
-                        SECONDARY_RUN_RIGHT.epoch(),
-                        PairCommand.replicationNodeName(0, SECONDARY_RUN_RIGHT.epoch()));
+                        SECONDARY.epoch(),
+                        PairQemuArguments.replicationNodeName(0, SECONDARY.epoch()));
         assertThat(quorum.path("vote-threshold").asInt()).isEqualTo(2);
         assertThat(quorum.path("children").toString()).isEqualTo("[\"own0.e8\",\"rep0.e8\"]");
     }
 
     @Test
     void placeholderBlockNodeFailsAllReadsAndWrites() {
-        var nodes = PairCommand.placeholderNodes(0, SECONDARY_RUN_RIGHT.epoch(), 1024).toString();
+        var nodes = PairQemuArguments.placeholderNodes(0, SECONDARY.epoch(), 1024).toString();
         for (var iotype : List.of("read", "write", "write-zeroes", "discard")) {
             assertThat(nodes).contains("{\"event\":\"none\",\"iotype\":\"%s\"}".formatted(iotype));
         }
@@ -177,9 +177,9 @@ class PairCommandsAndFilesTest {
 
     @Test
     void pairStateIsPersisted() throws IOException {
-        var files = ReplicaFiles.of(dir, SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
+        var files = ReplicaFiles.of(dir, SECONDARY.vm(), SECONDARY.epoch());
         var address = new PairAddress("10.0.0.2", 1, 2, List.of(new PairAddress.NicPorts(3, 4)));
-        var state = new PairState(PairState.Stage.PREPARED, PRIMARY_RUN_RIGHT, address);
+        var state = new PairState(PairState.Stage.PREPARED, PRIMARY, address);
         assertThat(PairState.read(files)).isEmpty();
         state.write(files);
         assertThat(PairState.read(files)).contains(state);
@@ -218,7 +218,7 @@ class PairCommandsAndFilesTest {
 
     private static void simulateFirstStart(DiskCopyFiles diskCopies, VmSpec spec)
             throws IOException {
-        diskCopies.prepareForStart(spec, SECONDARY_RUN_RIGHT.epoch(), DiskHistory.NONE);
+        diskCopies.prepareForStart(spec, SECONDARY.epoch(), DiskHistory.NONE);
         diskCopies.markInUse(spec.name());
     }
 
@@ -232,7 +232,7 @@ class PairCommandsAndFilesTest {
         var content = Arrays.copyOf(pattern, 1024 * 1024);
         Files.write(diskFile, content);
         diskCopies.prepareForStart(
-                spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
+                spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN);
         assertThat(diskFile).hasBinaryContent(content);
         diskCopies.removeStaleOverlays();
         assertThat(diskFile).exists();
@@ -242,11 +242,11 @@ class PairCommandsAndFilesTest {
     void startFailsWhenUnmergedOverlayIsMissing() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        diskCopies.markOverlaid(
-                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
+        diskCopies.markOverlaysUnmerged(
+                SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
         assertThatThrownBy(() ->
                         diskCopies.prepareForStart(
-                                spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN))
+                                spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN))
                 .isInstanceOf(HypervisorException.class)
                 .hasMessageContaining("root.active.e8.qcow2")
                 .hasMessageContaining("Restore the file");
@@ -260,18 +260,18 @@ class PairCommandsAndFilesTest {
                 diskCopies
                         .paths()
                         .activeOverlay(
-                                SECONDARY_RUN_RIGHT.vm(), ROOT_DISK, SECONDARY_RUN_RIGHT.epoch());
+                                SECONDARY.vm(), ROOT_DISK, SECONDARY.epoch());
         Files.createFile(activeOverlay);
-        diskCopies.markOverlaid(
-                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
-        diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch());
+        diskCopies.markOverlaysUnmerged(
+                SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
+        diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY.epoch());
         diskCopies.removeStaleOverlays();
         assertThat(activeOverlay).exists();
-        diskCopies.markMerged(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), ROOT_DISK);
-        diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch());
+        diskCopies.markMerged(SECONDARY.vm(), SECONDARY.epoch(), ROOT_DISK);
+        diskCopies.discardOverlays(spec(ROOT_DISK), SECONDARY.epoch());
         assertThat(activeOverlay).doesNotExist();
         diskCopies.prepareForStart(
-                spec(ROOT_DISK), SECONDARY_RUN_RIGHT.epoch(), DiskHistory.HAS_RUN);
+                spec(ROOT_DISK), SECONDARY.epoch(), DiskHistory.HAS_RUN);
     }
 
     @Test
@@ -279,15 +279,15 @@ class PairCommandsAndFilesTest {
         var dataDisk = new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 1);
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK, dataDisk));
-        var vm = SECONDARY_RUN_RIGHT.vm();
-        var epoch = SECONDARY_RUN_RIGHT.epoch();
-        assertThat(diskCopies.markOverlaid(vm, epoch, List.of("root", "data")))
+        var vm = SECONDARY.vm();
+        var epoch = SECONDARY.epoch();
+        assertThat(diskCopies.markOverlaysUnmerged(vm, epoch, List.of("root", "data")))
                 .containsExactlyInAnyOrder("root", "data");
         diskCopies.markMerged(vm, epoch, dataDisk);
         // A restarted node repeats the takeover.
         var afterRestart = new DiskCopyFiles(settings(dir, dir));
-        assertThat(afterRestart.markOverlaid(vm, epoch, List.of("root"))).containsExactly("root");
-        assertThat(afterRestart.markOverlaid(vm, epoch, List.of())).containsExactly("root");
+        assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of("root"))).containsExactly("root");
+        assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of())).containsExactly("root");
         // Only the root disk's overlays are required, because the data disk's overlays have already
         // been merged.
         assertThatThrownBy(() ->
@@ -297,20 +297,20 @@ class PairCommandsAndFilesTest {
     }
 
     @Test
-    void markSyncedKeepsOverlaidMarker() throws IOException {
+    void overlaysStayMarkedAsUnmergedAfterSyncCompletes() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
-        diskCopies.markOverlaid(
-                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of("root"));
-        diskCopies.markSynced(SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch());
+        diskCopies.markOverlaysUnmerged(
+                SECONDARY.vm(), SECONDARY.epoch(), List.of("root"));
+        diskCopies.markSynced(SECONDARY.vm(), SECONDARY.epoch());
         assertThat(
-                        diskCopies.markOverlaid(
-                                SECONDARY_RUN_RIGHT.vm(), SECONDARY_RUN_RIGHT.epoch(), List.of()))
+                        diskCopies.markOverlaysUnmerged(
+                                SECONDARY.vm(), SECONDARY.epoch(), List.of()))
                 .containsExactly("root");
     }
 
     @Test
-    void overlayCleanupSkipsUnknownAndUnreadableDirectories() throws IOException {
+    void overlayCleanupSkipsUnknownAndCorruptDirectories() throws IOException {
         var diskCopies = new DiskCopyFiles(settings(dir, dir));
         simulateFirstStart(diskCopies, spec(ROOT_DISK));
         var staleOverlay = Files.createFile(dir.resolve("legs/web/root.active.e7.qcow2"));
@@ -329,12 +329,12 @@ class PairCommandsAndFilesTest {
 
     @Test
     void migrationUriEnclosesIpv6AddressInBrackets() {
-        assertThat(PairCommand.migrationUri("fd00::1", 4711)).isEqualTo("tcp:[fd00::1]:4711");
-        assertThat(PairCommand.migrationUri("10.0.0.2", 0)).isEqualTo("tcp:10.0.0.2:0");
+        assertThat(PairQemuArguments.migrationUri("fd00::1", 4711)).isEqualTo("tcp:[fd00::1]:4711");
+        assertThat(PairQemuArguments.migrationUri("10.0.0.2", 0)).isEqualTo("tcp:10.0.0.2:0");
     }
 
     @Test
-    void diskCountsAsMergedWhenNoOverlayBlockNodeRemains() {
+    void overlaysCountAsMergedOnceTheirBlockNodesAreRemoved() {
         var mergedNodes = Map.of("childs0", Map.of("file", "parent0"));
         var unmergedNodes = Map.of("childs0", Map.of("file", "#block1", "secondary", "parent0"));
         assertThat(PairQmp.areOverlaysMerged(mergedNodes, 0)).isTrue();

@@ -3,7 +3,7 @@ package dev.belay.qemu.replication;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.os.Await;
@@ -20,8 +20,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests {@link PairQmp} against a scripted QMP server. */
 class PairQmpTest {
-    private static final RunRight RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId REPLICA_ID =
+            new ReplicaId(
                     new VmName("web"), new Epoch(1), new ServerName("alpha"), new Incarnation(1));
 
     private static final String MIGRATION_CONNECTION = "{\"type\":\"migration\"}";
@@ -60,15 +60,15 @@ class PairQmpTest {
                                         Duration.ofSeconds(30),
                                         new NoOpListener(),
                                         QmpRecorder.NONE))) {
-            new PairQmp(RUN_RIGHT, () -> client).yank(_ -> true);
+            new PairQmp(REPLICA_ID, () -> client).yank(_ -> true);
 
             server.completion().get(30, TimeUnit.SECONDS);
         }
     }
 
-    private static String yankRequest(int id, String instances) {
+    private static String yankRequest(int id, String connections) {
         return "{\"sent\":{\"exec-oob\":\"yank\",\"id\":%d,\"arguments\":{\"instances\":[%s]}}}"
-                .formatted(id, instances);
+                .formatted(id, connections);
     }
 
     private static final class NoOpListener implements QmpListener {

@@ -20,7 +20,7 @@ class ConsoleLogsTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
-    private ReplicaFiles writeLog(VmName vm, int epoch, String text) throws IOException {
+    private ReplicaFiles createReplicaWithLog(VmName vm, int epoch, String text) throws IOException {
         var files = ReplicaFiles.of(dir, vm, new Epoch(epoch));
         Files.createDirectories(files.dir());
         Files.writeString(files.serialLog(), text);
@@ -34,9 +34,9 @@ class ConsoleLogsTest {
     @Test
     void readsNewestLogThatIsNotEmpty() throws IOException {
         assertThat(latestLog(WEB)).isEmpty();
-        writeLog(WEB, 9, "the first\n");
-        writeLog(WEB, 10, "the second\n");
-        writeLog(WEB, 11, "");
+        createReplicaWithLog(WEB, 9, "the first\n");
+        createReplicaWithLog(WEB, 10, "the second\n");
+        createReplicaWithLog(WEB, 11, "");
 
         assertThat(latestLog(WEB)).hasValue("the second\n");
         assertThat(latestLog(new VmName("web-2"))).isEmpty();
@@ -44,9 +44,9 @@ class ConsoleLogsTest {
 
     @Test
     void keepsLastLogAfterReplicaIsDeleted() throws IOException {
-        writeLog(WEB, 1, "old\n").delete();
-        writeLog(WEB, 2, "kernel panic\n").delete();
-        writeLog(WEB, 3, "").delete();
+        createReplicaWithLog(WEB, 1, "old\n").delete();
+        createReplicaWithLog(WEB, 2, "kernel panic\n").delete();
+        createReplicaWithLog(WEB, 3, "").delete();
 
         assertThat(ConsoleLogs.readLatest(dir, WEB))
                 .hasValue(new ConsoleLog(new Epoch(2), "kernel panic\n"));
@@ -62,11 +62,11 @@ class ConsoleLogsTest {
 
     @Test
     void limitsSizeAndNumberOfSavedLogs() throws IOException {
-        writeLog(WEB, 1, "x".repeat(ConsoleLog.MAX_BYTES) + "the end").delete();
+        createReplicaWithLog(WEB, 1, "x".repeat(ConsoleLog.MAX_BYTES) + "the end").delete();
         assertThat(latestLog(WEB).orElseThrow()).hasSize(ConsoleLog.MAX_BYTES).endsWith("xthe end");
 
         for (int i = 0; i < 70; i++) {
-            writeLog(new VmName("vm-" + i), 1, "hello\n").delete();
+            createReplicaWithLog(new VmName("vm-" + i), 1, "hello\n").delete();
         }
         try (var savedLogs = Files.list(dir.resolve("consoles"))) {
             assertThat(savedLogs).hasSize(64);
@@ -75,7 +75,7 @@ class ConsoleLogsTest {
 
     @Test
     void includesRotatedLog() throws IOException {
-        var files = writeLog(WEB, 1, "and after\n");
+        var files = createReplicaWithLog(WEB, 1, "and after\n");
         Files.writeString(ReplicaLogRotator.rotatedFile(files.serialLog()), "before ");
 
         assertThat(latestLog(WEB)).hasValue("before and after\n");

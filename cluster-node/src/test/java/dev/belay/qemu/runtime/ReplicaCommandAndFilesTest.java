@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.CdromSpec;
@@ -46,8 +46,8 @@ class ReplicaCommandAndFilesTest {
             new DiskSpec("scratch", DiskKind.EPHEMERAL, Optional.empty(), "qcow2", 64);
     private static final DiskSpec DATA_DISK =
             new DiskSpec("data", DiskKind.SHARED, Optional.of("/shared/web.raw"), "raw", 0);
-    private static final RunRight RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId REPLICA_ID =
+            new ReplicaId(
                     new VmName("web"), new Epoch(7), new ServerName("alpha"), new Incarnation(3));
 
     @TempDir
@@ -73,8 +73,8 @@ class ReplicaCommandAndFilesTest {
                     PairSettings.DEFAULT,
                     ConfinementSettings.DEFAULT);
 
-    private static VmSpec spec(Optional<KernelBoot> boot) {
-        return VmSpec.of(RUN_RIGHT.vm(), 512)
+    private static VmSpec specWithKernel(Optional<KernelBoot> boot) {
+        return VmSpec.of(REPLICA_ID.vm(), 512)
                 .withCpus(2)
                 .withBoot(boot)
                 .withDisks(List.of(SCRATCH_DISK, DATA_DISK))
@@ -114,13 +114,13 @@ class ReplicaCommandAndFilesTest {
             -device virtio-blk-pci,id=vblk1,drive=vd1,addr=0x9,werror=stop,rerror=stop
             """;
 
-    private static List<String> command(VmSpec spec) {
+    private static List<String> qemuArgs(VmSpec spec) {
         return QemuCommand.qemuArgs(
                 SETTINGS,
                 "pc-i440fx-11.1",
-                RUN_RIGHT,
+                REPLICA_ID,
                 spec,
-                ReplicaFiles.of(SETTINGS.runDir(), RUN_RIGHT.vm(), RUN_RIGHT.epoch()),
+                ReplicaFiles.of(SETTINGS.runDir(), REPLICA_ID.vm(), REPLICA_ID.epoch()),
                 List.of("bly0.0"),
                 4711);
     }
@@ -128,13 +128,13 @@ class ReplicaCommandAndFilesTest {
     @Test
     void buildsExpectedCommandLine() {
         var boot = new KernelBoot("/boot/k", "/boot/i", "quiet a=b,c");
-        var lines = String.join(" ", command(spec(Optional.of(boot)))).replace(" -", "\n-");
+        var lines = String.join(" ", qemuArgs(specWithKernel(Optional.of(boot)))).replace(" -", "\n-");
         assertThat(lines + "\n").isEqualTo(EXPECTED_COMMAND);
     }
 
     @Test
     void bootsFromFirstDiskWhenNoKernelIsSpecified() {
-        var args = command(spec(Optional.empty()));
+        var args = qemuArgs(specWithKernel(Optional.empty()));
         assertThat(args).doesNotContain("-kernel", "-append");
         assertThat(args)
                 .contains(
@@ -143,8 +143,8 @@ class ReplicaCommandAndFilesTest {
     }
 
     @Test
-    void plainUefiHasNoVariableStore() {
-        var args = command(spec(Optional.empty()).withFirmware(Firmware.UEFI));
+    void uefiWithoutSecureBootHasNoVariableStore() {
+        var args = qemuArgs(specWithKernel(Optional.empty()).withFirmware(Firmware.UEFI));
         assertThat(args)
                 .contains("pc-i440fx-11.1,accel=kvm:tcg,pflash0=uefi0")
                 .contains(
@@ -155,8 +155,8 @@ class ReplicaCommandAndFilesTest {
     @Test
     void secureBootUsesProtectedVariableStore() {
         var args =
-                command(
-                        spec(Optional.empty())
+                qemuArgs(
+                        specWithKernel(Optional.empty())
                                 .withFirmware(Firmware.UEFI_SECURE)
                                 .withDisks(List.of(DATA_DISK, DiskSpec.UEFI_VARIABLES)));
         assertThat(args)
@@ -168,11 +168,11 @@ class ReplicaCommandAndFilesTest {
 
     @Test
     void uefiUsesQ35MachineOfSameVersion() {
-        assertThat(QemuInstallation.machineForFirmware("pc", Firmware.BIOS)).isEqualTo("pc");
-        assertThat(QemuInstallation.machineForFirmware("pc", Firmware.UEFI)).isEqualTo("q35");
-        assertThat(QemuInstallation.machineForFirmware("pc-i440fx-11.0", Firmware.UEFI))
+        assertThat(QemuInstallation.machineTypeForFirmware("pc", Firmware.BIOS)).isEqualTo("pc");
+        assertThat(QemuInstallation.machineTypeForFirmware("pc", Firmware.UEFI)).isEqualTo("q35");
+        assertThat(QemuInstallation.machineTypeForFirmware("pc-i440fx-11.0", Firmware.UEFI))
                 .isEqualTo("pc-q35-11.0");
-        assertThat(QemuInstallation.machineForFirmware("pc-q35-11.0", Firmware.UEFI))
+        assertThat(QemuInstallation.machineTypeForFirmware("pc-q35-11.0", Firmware.UEFI))
                 .isEqualTo("pc-q35-11.0");
     }
 
@@ -185,7 +185,7 @@ class ReplicaCommandAndFilesTest {
                 List.of(
                         new CdromSpec("install", Optional.of("/srv/a.iso")),
                         new CdromSpec("drivers", Optional.empty()));
-        var args = command(spec(Optional.empty()).withCdroms(drives));
+        var args = qemuArgs(specWithKernel(Optional.empty()).withCdroms(drives));
         var isoNode = QemuCommand.isoNode(0, "/srv/a.iso");
         var name = isoNode.path("node-name").asText();
 
@@ -202,7 +202,7 @@ class ReplicaCommandAndFilesTest {
     @Test
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {
         var manifest =
-                Manifest.starting(RUN_RIGHT, spec(Optional.empty()), List.of(), List.of())
+                Manifest.starting(REPLICA_ID, specWithKernel(Optional.empty()), List.of(), List.of())
                         .toRunning();
         var file = dir.resolve("manifest.json");
         manifest.write(file);
@@ -216,8 +216,8 @@ class ReplicaCommandAndFilesTest {
     void manifestRoundTripsThroughFile() throws IOException {
         var manifest =
                 Manifest.starting(
-                                RUN_RIGHT,
-                                spec(Optional.of(new KernelBoot("/k", "/i", "x"))),
+                                REPLICA_ID,
+                                specWithKernel(Optional.of(new KernelBoot("/k", "/i", "x"))),
                                 List.of("bly0.0"),
                                 List.of(Path.of("/var/lib/belay/ephemeral/o.qcow2")))
                         .withStorage(
@@ -237,7 +237,7 @@ class ReplicaCommandAndFilesTest {
     void manifestFromEarlierBootListsNoProcesses() throws IOException {
         var file = dir.resolve("manifest.json");
         var manifest =
-                Manifest.starting(RUN_RIGHT, spec(Optional.empty()), List.of(), List.of())
+                Manifest.starting(REPLICA_ID, specWithKernel(Optional.empty()), List.of(), List.of())
                         .withQemu(new WatchedProcess(new ProcessId(22, 44), new ProcessId(21, 43)));
         manifest.write(file);
         Files.writeString(file, Files.readString(file).replace(manifest.bootId(), "another-boot"));
@@ -248,16 +248,16 @@ class ReplicaCommandAndFilesTest {
     void overlayNamesIncludeEpoch() {
         assertThat(
                         new DiskFiles(SETTINGS)
-                                .ephemeralOverlays(spec(Optional.empty()), RUN_RIGHT.epoch()))
+                                .ephemeralOverlays(specWithKernel(Optional.empty()), REPLICA_ID.epoch()))
                 .containsExactly(Path.of("/var/lib/belay/ephemeral/web-scratch.e7.qcow2"));
     }
 
     @Test
     void tapNamesAreUniqueAndWithinLengthLimit() {
         var names = TapNames.of(SETTINGS);
-        assertThat(names.tap(RUN_RIGHT.vm(), 3)).hasSizeLessThanOrEqualTo(15).startsWith("bly");
-        assertThat(names.tap(RUN_RIGHT.vm(), 0)).isNotEqualTo(names.tap(RUN_RIGHT.vm(), 1));
-        assertThat(names.tap(RUN_RIGHT.vm(), 0)).isNotEqualTo(names.tap(new VmName("db"), 0));
+        assertThat(names.tap(REPLICA_ID.vm(), 3)).hasSizeLessThanOrEqualTo(15).startsWith("bly");
+        assertThat(names.tap(REPLICA_ID.vm(), 0)).isNotEqualTo(names.tap(REPLICA_ID.vm(), 1));
+        assertThat(names.tap(REPLICA_ID.vm(), 0)).isNotEqualTo(names.tap(new VmName("db"), 0));
     }
 
     @Test
@@ -282,7 +282,7 @@ class ReplicaCommandAndFilesTest {
         Files.writeString(file, "boot=b\nleash=5\nchild=6\nstart=70\nstate=expired\nended=9\n");
         var status = WatchdogStatus.read(file).orElseThrow();
         assertThat(status).isEqualTo(new WatchdogStatus(5, 6, 70, "expired"));
-        assertThat(status.isLeaseExpired()).isTrue();
+        assertThat(status.wasKilledAtLeaseExpiry()).isTrue();
         assertThat(new WatchdogStatus(5, 6, 70, "signalled:9").exitDescription())
                 .isEqualTo("killed by signal 9");
         Files.writeString(file, "leash=");
@@ -294,18 +294,18 @@ class ReplicaCommandAndFilesTest {
         var nic = new NicSpec("br0; rm", "52:54", Optional.empty());
         var disk = new DiskSpec("a,b", DiskKind.LOCAL, Optional.of("rel"), "vmdk", 0);
         var spec =
-                VmSpec.of(RUN_RIGHT.vm(), 64)
+                VmSpec.of(REPLICA_ID.vm(), 64)
                         .withDisks(List.of(disk))
                         .withNics(List.of(nic))
                         .withPriority(1);
         assertThat(SpecCheck.validate(spec)).hasSize(5);
-        assertThat(SpecCheck.validate(spec(Optional.empty()))).isEmpty();
+        assertThat(SpecCheck.validate(specWithKernel(Optional.empty()))).isEmpty();
     }
 
     @Test
     void reportsMissingPrograms() {
         var settings =
-                TestSettings.in(dir)
+                TestSettings.builderIn(dir)
                         .qemuBinary(Path.of("/nowhere/qemu"))
                         .storageDaemon(Path.of("/nowhere/qsd"))
                         .qemuImg(Path.of("/nowhere/img"))
@@ -315,7 +315,7 @@ class ReplicaCommandAndFilesTest {
                         .timeout(QemuSettings.DEFAULT_TIMEOUT)
                         .build();
         try (var hypervisor = new QemuHypervisor(settings)) {
-            assertThat(hypervisor.asHypervisor().inspector().problems())
+            assertThat(hypervisor.asHypervisor().inspector().installationProblems())
                     .anyMatch(problem -> problem.contains("/nowhere/qemu. Install QEMU 11.1"))
                     .anyMatch(
                             problem -> problem.startsWith("The watchdog (belay-leash) is missing"));
@@ -324,9 +324,9 @@ class ReplicaCommandAndFilesTest {
 
     @Test
     void disablesVapicRomOnlyWhenSpecified() {
-        var spec = spec(Optional.empty());
-        assertThat(command(spec)).noneMatch(arg -> arg.contains("vapic"));
-        assertThat(command(spec.withVapic(Optional.of(false))))
+        var spec = specWithKernel(Optional.empty());
+        assertThat(qemuArgs(spec)).noneMatch(arg -> arg.contains("vapic"));
+        assertThat(qemuArgs(spec.withVapic(Optional.of(false))))
                 .containsSequence("-global", "apic-common.vapic=off");
     }
 }

@@ -24,11 +24,11 @@ class ReplicaLogRotatorTest {
         try (var writer =
                 Files.newBufferedWriter(
                         serialLog, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
-            for (int line = 0; line < LINE_COUNT; line++) {
-                writer.write("line %08d\n".formatted(line));
-                if (line % 10_000 == 0) {
+            for (int lineNumber = 0; lineNumber < LINE_COUNT; lineNumber++) {
+                writer.write("line %08d\n".formatted(lineNumber));
+                if (lineNumber % 10_000 == 0) {
                     writer.flush();
-                    ReplicaLogRotator.rotate(serialLog);
+                    ReplicaLogRotator.rotateIfTooLarge(serialLog);
                 }
             }
         }
@@ -40,13 +40,13 @@ class ReplicaLogRotatorTest {
         retainedLines.addAll(Files.readAllLines(serialLog));
         // The first line may be incomplete.
         var completeLines = retainedLines.subList(1, retainedLines.size());
-        assertThat(completeLines).isEqualTo(lastLines(completeLines.size()));
+        assertThat(completeLines).isEqualTo(expectedLastLines(completeLines.size()));
     }
 
-    private static List<String> lastLines(int count) {
+    private static List<String> expectedLastLines(int count) {
         var lines = new ArrayList<String>();
-        for (int line = LINE_COUNT - count; line < LINE_COUNT; line++) {
-            lines.add("line %08d".formatted(line));
+        for (int lineNumber = LINE_COUNT - count; lineNumber < LINE_COUNT; lineNumber++) {
+            lines.add("line %08d".formatted(lineNumber));
         }
         return lines;
     }
@@ -54,8 +54,8 @@ class ReplicaLogRotatorTest {
     @Test
     void ignoresSmallAndMissingLogs() throws IOException {
         var serialLog = Files.writeString(dir.resolve("serial.log"), "booted\n");
-        ReplicaLogRotator.rotate(serialLog);
-        ReplicaLogRotator.rotate(dir.resolve("none"));
+        ReplicaLogRotator.rotateIfTooLarge(serialLog);
+        ReplicaLogRotator.rotateIfTooLarge(dir.resolve("none"));
         assertThat(dir).isDirectoryNotContaining(file -> !file.equals(serialLog));
     }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.VmName;
-import dev.belay.qemu.NoQemuSettings;
+import dev.belay.qemu.SettingsWithoutQemu;
 import dev.belay.qemu.TestProgram;
 import dev.belay.qemu.runtime.ReplicaFiles.Role;
 import dev.belay.qemu.watchdog.Watchdog;
@@ -42,9 +42,9 @@ class SlowWatchdogStartTest {
 
     private final AtomicLong leaseDeadline = new AtomicLong();
 
-    private Manifest.WatchedProcess start() throws IOException {
-        var settings = NoQemuSettings.create(dir, Optional.empty());
-        TestProgram.write(settings.watchdog(), FAKE_WATCHDOG);
+    private Manifest.WatchedProcess startWatchdog() throws IOException {
+        var settings = SettingsWithoutQemu.create(dir, Optional.empty());
+        TestProgram.writeScript(settings.watchdog(), FAKE_WATCHDOG);
         var files = ReplicaFiles.of(dir, new VmName("web"), new Epoch(7));
         Files.createDirectories(files.dir());
         return Watchdog.start(
@@ -63,7 +63,7 @@ class SlowWatchdogStartTest {
 
     @Test
     void retriesStartWithLatestLeaseDeadline() throws IOException {
-        assertThat(start().program().startTicks()).isEqualTo(7);
+        assertThat(startWatchdog().program().startTicks()).isEqualTo(7);
         assertThat(leaseDeadline).hasValue(3);
     }
 
@@ -71,6 +71,6 @@ class SlowWatchdogStartTest {
     void startFailsWithoutLease() {
         leaseDeadline.set(3);
 
-        assertThatThrownBy(this::start).hasMessage("no lease");
+        assertThatThrownBy(this::startWatchdog).hasMessage("no lease");
     }
 }

@@ -33,25 +33,25 @@ class BridgeViewTest {
     }
 
     private BridgeView view(
-            Map<String, String> uplinks, String clusterLink, boolean isGatewayReachable) {
+            Map<String, String> configuredUplinks, String clusterLink, boolean isGatewayReachable) {
         return new BridgeView(
                 links,
                 new TapNames("test"),
-                uplinks,
+                configuredUplinks,
                 links.stream().filter(link -> link.name().equals(clusterLink)).findFirst(),
                 true,
                 Map.of("br0", isGatewayReachable));
     }
 
-    private Health health() {
+    private Health uplinkHealth() {
         return view(Map.of(), "eth1", true).uplink("br0").health();
     }
 
     @Test
     void detectsUplinkWhenBridgeHasSingleNic() {
-        assertThat(health()).isEqualTo(Health.HEALTHY);
+        assertThat(uplinkHealth()).isEqualTo(Health.HEALTHY);
         links.set(1, link(2, "eth0", BRIDGE_INDEX, "", false));
-        assertThat(health()).isEqualTo(Health.FAILED);
+        assertThat(uplinkHealth()).isEqualTo(Health.FAILED);
     }
 
     @Test
@@ -67,7 +67,7 @@ class BridgeViewTest {
     }
 
     @Test
-    void unreachableGatewayIsDegradedBeforeFailoverAndFailedAfter() {
+    void unreachableGatewayCountsAsFailureOnlyAfterUplinkFailover() {
         var names = new TapNames("test");
         assertThat(view(Map.of(), "eth1", false).uplink("br0").health()).isEqualTo(Health.DEGRADED);
         links.add(link(7, names.failoverBridge("br0"), 0, "bridge", true));

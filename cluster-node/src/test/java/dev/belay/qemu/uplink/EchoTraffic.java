@@ -31,11 +31,11 @@ final class EchoTraffic implements AutoCloseable {
     private volatile boolean isStopped;
 
     EchoTraffic(UplinkTestNetwork network) {
-        server = network.threadFactory("guest").call(() -> new ServerSocket(PORT));
+        server = network.threadFactory("guest").callInNamespace(() -> new ServerSocket(PORT));
         network.threadFactory("guest").newThread(this::runServer).start();
         client =
                 network.threadFactory("lan")
-                        .call(() -> {
+                        .callInNamespace(() -> {
                             var socket = new Socket();
                             socket.connect(
                                     new InetSocketAddress(UplinkTestNetwork.GUEST_ADDRESS, PORT),
@@ -100,7 +100,7 @@ final class EchoTraffic implements AutoCloseable {
      * The longest stall is subtracted three times: once for the stall itself, and twice for the TCP
      * backoff that may follow.
      */
-    long takeMaxRoundTripMillis() {
+    long getAndResetMaxRoundTripMillis() {
         return (maxRoundTripNanos.getAndSet(0) - 3 * maxStallNanos.getAndSet(0)) / 1_000_000;
     }
 

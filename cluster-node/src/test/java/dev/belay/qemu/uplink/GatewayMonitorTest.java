@@ -27,71 +27,71 @@ class GatewayMonitorTest {
                     Optional.empty(),
                     true,
                     Map.of());
-    private final List<String> steps = new ArrayList<>();
+    private final List<String> recordedCalls = new ArrayList<>();
     private final GatewayMonitor monitor =
             new GatewayMonitor(
                     Map.of("br0", "192.0.2.1", "br1", "198.51.100.1"),
                     () -> view,
-                    () -> steps.add("report"));
+                    () -> recordedCalls.add("report"));
 
     private static Link link(int index, String name, int masterIndex, String kind) {
         return new Link(index, name, masterIndex, 0, "", true, 1500, kind, "", false, false);
     }
 
-    private void probe(int intervals, String... respondingUplinks) {
+    private void probeForIntervals(int intervals, String... respondingUplinks) {
         for (int i = 0; i < intervals; i++) {
             monitor.probeAll(
-                    (uplink, _) -> send(Set.of(respondingUplinks).contains(uplink.name())),
-                    () -> steps.add("wait"));
+                    (uplink, _) -> sendFakeProbe(Set.of(respondingUplinks).contains(uplink.name())),
+                    () -> recordedCalls.add("wait"));
         }
     }
 
-    private ArpProbe send(boolean isReplyReceived) {
-        steps.add("send");
+    private ArpProbe sendFakeProbe(boolean isReplyReceived) {
+        recordedCalls.add("send");
         return new ArpProbe() {
             @Override
             public boolean hasReply() {
-                steps.add("check");
+                recordedCalls.add("check");
                 return isReplyReceived;
             }
 
             @Override
             public void close() {
-                steps.add("close");
+                recordedCalls.add("close");
             }
         };
     }
 
     @Test
     void probesAllBridgesInSameInterval() {
-        probe(1, "eth0", "eth1");
-        assertThat(steps)
+        probeForIntervals(1, "eth0", "eth1");
+        assertThat(recordedCalls)
                 .containsExactly(
                         "send", "send", "wait", "check", "check", "report", "close", "close");
     }
 
     @Test
-    void reportsGatewayUnreachableAfterFourIntervals() {
-        probe(1, "eth0", "eth1");
-        steps.clear();
-        probe(3);
+    void reportsGatewayUnreachableAfterFourMissedProbes() {
+        probeForIntervals(1, "eth0", "eth1");
+        recordedCalls.clear();
+        probeForIntervals(3);
         assertThat(monitor.reachability()).isEqualTo(Map.of("br0", true, "br1", true));
-        probe(1);
+        probeForIntervals(1);
         assertThat(monitor.reachability()).isEqualTo(Map.of("br0", false, "br1", false));
-        assertThat(Collections.frequency(steps, "wait")).isEqualTo(4);
-        probe(1, "eth1");
+        assertThat(Collections.frequency(recordedCalls, "wait")).isEqualTo(4);
+        probeForIntervals(1, "eth1");
         assertThat(monitor.reachability()).isEqualTo(Map.of("br0", false, "br1", true));
     }
 
     @Test
     void ignoresGatewayThatNeverReplied() {
-        probe(10, "eth0");
+        probeForIntervals(10, "eth0");
         assertThat(monitor.reachability()).isEqualTo(Map.of("br0", true));
     }
 
     @Test
     void ignoresProbeThatCannotBeSent() {
-        probe(1, "eth0");
+        probeForIntervals(1, "eth0");
         for (int i = 0; i < 10; i++) {
             monitor.probeAll(
                     (_, _) -> {

@@ -63,7 +63,7 @@ class KernelUplinkFailoverTest {
                                 server,
                                 Map.of("br0", "up0"),
                                 Map.of("br0", "192.0.2.1"),
-                                UplinkTestNetwork::address,
+                                UplinkTestNetwork::clusterAddress,
                                 7359,
                                 true),
                         network::announceGuest,
@@ -116,7 +116,7 @@ class KernelUplinkFailoverTest {
      * Waits until a server other than {@code excluded} relays the traffic, and returns that server.
      * Either candidate may be chosen, depending on which has already checked its own uplink.
      */
-    private ServerName awaitRelay(ServerName excluded) {
+    private ServerName awaitRelayOtherThan(ServerName excluded) {
         return await().atMost(TIMEOUT)
                 .until(
                         () ->
@@ -129,7 +129,7 @@ class KernelUplinkFailoverTest {
     }
 
     private ServerName awaitRelay() {
-        return awaitRelay(ALPHA);
+        return awaitRelayOtherThan(ALPHA);
     }
 
     private void awaitFailback() {
@@ -157,16 +157,16 @@ class KernelUplinkFailoverTest {
     void connectionSurvivesFailoverAndFailback() throws Exception {
         try (var echo = new EchoTraffic(network)) {
             awaitTraffic(echo);
-            echo.takeMaxRoundTripMillis();
+            echo.getAndResetMaxRoundTripMillis();
             network.setCarrier(ALPHA, false);
             awaitRelay();
             awaitTraffic(echo);
-            assertThat(echo.takeMaxRoundTripMillis()).isLessThan(MAX_INTERRUPTION_MILLIS);
+            assertThat(echo.getAndResetMaxRoundTripMillis()).isLessThan(MAX_INTERRUPTION_MILLIS);
 
             network.setCarrier(ALPHA, true);
             awaitFailback();
             awaitTraffic(echo);
-            assertThat(echo.takeMaxRoundTripMillis()).isLessThan(MAX_INTERRUPTION_MILLIS);
+            assertThat(echo.getAndResetMaxRoundTripMillis()).isLessThan(MAX_INTERRUPTION_MILLIS);
         }
     }
 
@@ -207,7 +207,7 @@ class KernelUplinkFailoverTest {
             var firstRelay = awaitRelay();
             awaitTraffic(echo);
             network.setCarrier(firstRelay, false);
-            awaitRelay(firstRelay);
+            awaitRelayOtherThan(firstRelay);
             await().atMost(TIMEOUT).until(() -> !isRelaying(firstRelay));
             awaitTraffic(echo);
             network.setCarrier(firstRelay, true);
@@ -218,7 +218,7 @@ class KernelUplinkFailoverTest {
     }
 
     @Test
-    void failoverSurvivesRestartOfEitherNode() throws Exception {
+    void relayingSurvivesNodeRestartOnGuestServerAndOnRelay() throws Exception {
         try (var echo = new EchoTraffic(network)) {
             network.setCarrier(ALPHA, false);
             var relay = awaitRelay();
@@ -258,8 +258,8 @@ class KernelUplinkFailoverTest {
      */
     private List<Integer> datagramsFromGuest() throws Exception {
         var receivedIds = new ArrayList<Integer>();
-        try (var receiver = network.threadFactory("lan").call(() -> new DatagramSocket(9));
-                var sender = network.threadFactory("guest").call(() -> new DatagramSocket())) {
+        try (var receiver = network.threadFactory("lan").callInNamespace(() -> new DatagramSocket(9));
+                var sender = network.threadFactory("guest").callInNamespace(() -> new DatagramSocket())) {
             receiver.setSoTimeout(500);
             sender.setBroadcast(true);
             for (int i = 0; i < 20; i++) {

@@ -44,7 +44,7 @@ public record NamespaceThreadFactory(String namespace) implements ThreadFactory 
                 });
     }
 
-    <T> T call(Callable<T> task) {
+    <T> T callInNamespace(Callable<T> task) {
         var result = new CompletableFuture<T>();
         newThread(
                         () -> {

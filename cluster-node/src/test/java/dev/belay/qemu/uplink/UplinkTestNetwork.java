@@ -78,10 +78,10 @@ final class UplinkTestNetwork implements AutoCloseable {
                 link set dev up0 master br0 up
                 link set dev br0 up
                 """
-                        .formatted(address(server)));
+                        .formatted(clusterAddress(server)));
     }
 
-    static String address(ServerName server) {
+    static String clusterAddress(ServerName server) {
         return "198.51.100." + (SERVERS.indexOf(server) + 1);
     }
 
@@ -121,7 +121,7 @@ final class UplinkTestNetwork implements AutoCloseable {
                         .put(mac)
                         .clear();
         threadFactory("guest")
-                .call(() -> {
+                .callInNamespace(() -> {
                     try (var socket = KernelSocket.open(AF_PACKET, 0)) {
                         var nicIndex = NetworkInterface.getByName("eth0").getIndex();
                         socket.send(

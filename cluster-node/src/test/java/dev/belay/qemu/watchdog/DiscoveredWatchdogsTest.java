@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
@@ -35,27 +35,27 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(120)
 class DiscoveredWatchdogsTest {
-    private static final RunRight RUN_RIGHT =
-            new RunRight(
+    private static final ReplicaId REPLICA_ID =
+            new ReplicaId(
                     new VmName("web"), new Epoch(9), new ServerName("alpha"), new Incarnation(4));
 
     private static Manifest startingManifest() throws IOException {
-        return Manifest.starting(RUN_RIGHT, VmSpec.of(RUN_RIGHT.vm(), 64), List.of(), List.of());
+        return Manifest.starting(REPLICA_ID, VmSpec.of(REPLICA_ID.vm(), 64), List.of(), List.of());
     }
 
     @Test
     void forwardsGrantOnlyIfIncarnationMatches(@TempDir Path dir) throws IOException {
-        var files = new ReplicaFiles(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        var files = new ReplicaFiles(dir, REPLICA_ID.vm(), REPLICA_ID.epoch());
         startingManifest().toRunning().write(files.manifest());
-        try (var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-            watchdog.bind(
+        try (var fakeWatchdogSocket = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            fakeWatchdogSocket.bind(
                     UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
             var watchdogs = DiscoveredWatchdogs.of(files).orElseThrow();
 
-            watchdogs.extend(new Incarnation(5), 2000);
-            watchdogs.extend(RUN_RIGHT.incarnation(), 1000);
+            watchdogs.extendDeadline(new Incarnation(5), 2000);
+            watchdogs.extendDeadline(REPLICA_ID.incarnation(), 1000);
 
-            assertThat(firstCommand(watchdog)).isEqualTo("extend 1000");
+            assertThat(readFirstCommand(fakeWatchdogSocket)).isEqualTo("extend 1000");
         }
     }
 
@@ -65,33 +65,33 @@ class DiscoveredWatchdogsTest {
      */
     @Test
     void restartedNodeSendsGrantBeforeReattaching(@TempDir Path dir) throws IOException {
-        var settings = TestSettings.in(dir).build();
-        var files = ReplicaFiles.of(settings.runDir(), RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        var settings = TestSettings.builderIn(dir).build();
+        var files = ReplicaFiles.of(settings.runDir(), REPLICA_ID.vm(), REPLICA_ID.epoch());
         Files.createDirectories(files.dir());
         startingManifest().toRunning().write(files.manifest());
         long deadline = BootClock.nanos() + TimeUnit.HOURS.toNanos(1);
         try (var hypervisor = new QemuHypervisor(settings);
-                var watchdog = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
-            watchdog.bind(
+                var fakeWatchdogSocket = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+            fakeWatchdogSocket.bind(
                     UnixDomainSocketAddress.of(files.watchdogSocket(ReplicaFiles.Role.STORAGE)));
             var replicas = hypervisor.asHypervisor().replicas();
 
-            replicas.extendDeadline(RUN_RIGHT.incarnation(), deadline);
+            replicas.extendDeadline(REPLICA_ID.incarnation(), deadline);
             Await.result(replicas.reattach());
 
-            assertThat(firstCommand(watchdog)).isEqualTo("extend " + deadline);
+            assertThat(readFirstCommand(fakeWatchdogSocket)).isEqualTo("extend " + deadline);
         }
     }
 
-    private static String firstCommand(ServerSocketChannel watchdog) throws IOException {
-        try (var commands = new BufferedReader(Channels.newReader(watchdog.accept(), US_ASCII))) {
+    private static String readFirstCommand(ServerSocketChannel fakeWatchdogSocket) throws IOException {
+        try (var commands = new BufferedReader(Channels.newReader(fakeWatchdogSocket.accept(), US_ASCII))) {
             return commands.readLine();
         }
     }
 
     @Test
     void ignoresUnfinishedStartAndTruncatedManifest(@TempDir Path dir) throws IOException {
-        var files = new ReplicaFiles(dir, RUN_RIGHT.vm(), RUN_RIGHT.epoch());
+        var files = new ReplicaFiles(dir, REPLICA_ID.vm(), REPLICA_ID.epoch());
         assertThat(DiscoveredWatchdogs.of(files)).isEmpty();
         startingManifest().write(files.manifest());
         assertThat(DiscoveredWatchdogs.of(files)).isEmpty();

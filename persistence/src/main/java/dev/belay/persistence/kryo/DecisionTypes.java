@@ -17,7 +17,7 @@ import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.AccessInput;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Permissions;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.RevokeSession;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
@@ -64,19 +64,19 @@ import java.util.function.Function;
 public final class DecisionTypes implements KryoTypes {
     @Override
     public void register(Registry registry) {
-        nestedTypes(registry);
-        serverEvents(registry);
-        clusterTypes(registry);
-        accessTypes(registry);
-        sessionTypes(registry);
-        vmEvents(registry);
-        replicationEvents(registry);
-        states(registry);
-        inputs(registry);
+        registerNestedTypes(registry);
+        registerServerEvents(registry);
+        registerClusterTypes(registry);
+        registerAccessTypes(registry);
+        registerSessionTypes(registry);
+        registerVmEvents(registry);
+        registerReplicationEvents(registry);
+        registerStates(registry);
+        registerInputsAndActions(registry);
         BackupTypes.register(registry);
     }
 
-    private static void nestedTypes(Registry registry) {
+    private static void registerNestedTypes(Registry registry) {
         registry.nested(200, Evidence.class);
         registry.nested(201, FencingProof.class);
         registry.nested(202, FencingProof.Kind.class);
@@ -91,7 +91,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(212, FailureHistory.class);
         registry.nested(213, ServerState.FencingSuspension.class);
         registry.nested(214, DisarmPeriod.class);
-        registry.extensible(215, SerializationDefaults.SECONDARY_SEARCH, 2);
+        registry.extensible(215, SerializationDefaults.PAIRING_ATTEMPTS, 2);
         registry.nested(217, SyncStage.class);
         registry.nested(218, ServerState.Maintenance.class);
         registry.nested(219, Component.class);
@@ -109,12 +109,12 @@ public final class DecisionTypes implements KryoTypes {
         registry.extensible(255, SerializationDefaults.VM.peerState(), 3);
     }
 
-    private static void serverEvents(Registry registry) {
+    private static void registerServerEvents(Registry registry) {
         registry.persisted(230, "server.ServerAdmitted/2", ServerEvent.ServerAdmitted.class);
         registry.persisted(231, "server.MemoryChanged/1", ServerEvent.MemoryChanged.class);
         registry.persisted(232, "server.MemoryReserved/1", ServerEvent.MemoryReserved.class);
         registry.persisted(233, "server.MemoryReleased/1", ServerEvent.MemoryReleased.class);
-        registry.persisted(234, "server.ServerFenced/1", ServerEvent.ServerFenced.class);
+        registry.persisted(234, "server.ServerFenced/1", ServerEvent.FencingBegan.class);
         registry.persisted(235, "server.FenceAgentFailed/1", ServerEvent.FenceAgentFailed.class);
         registry.persisted(236, "server.FencingProved/1", ServerEvent.FencingProved.class);
         registry.persisted(237, "server.LossCounted/1", ServerEvent.FailureCounted.class);
@@ -135,12 +135,12 @@ public final class DecisionTypes implements KryoTypes {
                 251, "server.LacksChanged/1", ServerEvent.MissingPrerequisitesChanged.class);
     }
 
-    private static void clusterTypes(Registry registry) {
-        registry.persisted(300, "cluster.ClusterDisarmed/1", ClusterEvent.ClusterDisarmed.class);
-        registry.persisted(301, "cluster.ClusterArmed/1", ClusterEvent.ClusterArmed.class);
+    private static void registerClusterTypes(Registry registry) {
+        registry.persisted(300, "cluster.ClusterDisarmed/1", ClusterEvent.FailoverDisarmed.class);
+        registry.persisted(301, "cluster.ClusterArmed/1", ClusterEvent.FailoverArmed.class);
         registry.persisted(302, "cluster.LeaseTermsSet/1", ClusterEvent.LeaseTermsSet.class);
-        registry.persisted(310, "cluster.state.Armed/2", ClusterState.Armed.class);
-        registry.persisted(311, "cluster.state.Disarmed/2", ClusterState.Disarmed.class);
+        registry.persisted(310, "cluster.state.Armed/2", ClusterState.FailoverEnabled.class);
+        registry.persisted(311, "cluster.state.Disarmed/2", ClusterState.FailoverDisabled.class);
         registry.nested(303, MemberList.Member.class, since(2));
         registry.nested(304, MemberList.Invitation.class, since(2));
         registry.persisted(
@@ -160,13 +160,13 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(417, MembershipInput.SetMaxVoters.class, since(2));
         registry.nested(410, ClusterInput.Disarm.class);
         registry.nested(411, ClusterInput.Arm.class);
-        encryptionTypes(registry);
-        imageTypes(registry);
-        drillTypes(registry);
-        backupTypes(registry);
+        registerEncryptionTypes(registry);
+        registerImageTypes(registry);
+        registerDrillTypes(registry);
+        registerBackupPlanTypes(registry);
     }
 
-    private static void backupTypes(Registry registry) {
+    private static void registerBackupPlanTypes(Registry registry) {
         registry.nested(480, BackupPlan.class, since(2));
         registry.nested(481, BackupPlan.DailySchedule.class, since(2));
         registry.nested(482, BackupPlan.BackupAttempt.class, since(2));
@@ -182,7 +182,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(489, BackupPlanInput.RecordBackup.class, since(3));
     }
 
-    private static void imageTypes(Registry registry) {
+    private static void registerImageTypes(Registry registry) {
         registry.persisted(490, "cluster.ImageAdded/1", ImageEvent.ImageAdded.class, since(2));
         registry.persisted(491, "cluster.ImageRemoved/1", ImageEvent.ImageRemoved.class, since(2));
         registry.persisted(492, "cluster.state.Images/1", Images.class, since(2));
@@ -190,8 +190,8 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(494, ImageInput.RemoveImage.class, since(2));
     }
 
-    private static void drillTypes(Registry registry) {
-        registry.nested(313, DrillPlan.TimeOfDay.class, since(2));
+    private static void registerDrillTypes(Registry registry) {
+        registry.nested(313, DrillPlan.Schedule.class, since(2));
         registry.nested(314, DrillPlan.LastDrill.class, since(2));
         registry.nested(315, DrillPlan.Verdict.class, since(2));
         registry.persisted(
@@ -204,7 +204,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(327, DrillPlanInput.RecordDrillResult.class, since(2));
     }
 
-    private static void encryptionTypes(Registry registry) {
+    private static void registerEncryptionTypes(Registry registry) {
         registry.nested(390, EncryptionState.NodeKey.class, since(2));
         registry.persisted(
                 391,
@@ -235,14 +235,14 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(379, EncryptionInput.Admit.class, since(2));
     }
 
-    private static void sessionTypes(Registry registry) {
+    private static void registerSessionTypes(Registry registry) {
         registry.nested(356, TokenSession.class, since(4));
         registry.nested(357, RevokeSession.class, since(4));
         registry.persisted(358, "access.SessionRevoked/1", SessionRevoked.class, since(4));
         registry.persisted(359, "access.state.RevokedSessions/1", RevokedSessions.class, since(4));
     }
 
-    private static void accessTypes(Registry registry) {
+    private static void registerAccessTypes(Registry registry) {
         registry.nested(360, Role.class, since(2));
         registry.nested(361, Permissions.class, since(2));
         registry.nested(362, SecretHash.class, since(2));
@@ -257,7 +257,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(374, "access.TokenIssued/1", AccessEvent.TokenIssued.class, since(2));
         registry.persisted(375, "access.TokenRemoved/1", AccessEvent.TokenRemoved.class, since(2));
         registry.persisted(376, "access.LoggedOut/1", AccessEvent.LoggedOut.class, since(2));
-        registry.persisted(377, "access.Asked/1", RequestAudited.class, since(2));
+        registry.persisted(377, "access.Asked/1", AuditRecord.class, since(2));
         registry.nested(380, AccessInput.AddUser.class, since(2));
         registry.nested(381, AccessInput.RemoveUser.class, since(2));
         registry.nested(382, AccessInput.ChoosePassword.class, since(2));
@@ -269,7 +269,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(368, AccessInput.ChangePassword.class, since(3));
     }
 
-    private static void vmEvents(Registry registry) {
+    private static void registerVmEvents(Registry registry) {
         registerWithLegacyFormats1And2(registry, 260, "vm.VmCreated", 2, VmEvent.VmCreated.class);
         registry.persisted(261, "vm.DesireChanged/1", VmEvent.DesiredStateChanged.class);
         registry.persisted(256, "vm.MoveAsked/1", VmEvent.MigrationRequested.class, since(2));
@@ -283,7 +283,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(833, "vm.DiskJobEnded/1", VmEvent.DiskJobEnded.class, since(4));
         registry.persisted(262, "vm.PlacementTried/1", VmEvent.PlacementTried.class);
         registry.persisted(263, "vm.NoServerFound/1", VmEvent.NoServerFound.class);
-        registry.persisted(264, "vm.RightGranted/1", VmEvent.RunRightGranted.class);
+        registry.persisted(264, "vm.RightGranted/1", VmEvent.StartGranted.class);
         registry.persisted(265, "vm.VmStarted/1", VmEvent.VmStarted.class);
         registry.persisted(266, "vm.StopBegan/1", VmEvent.StopBegan.class);
         registry.persisted(267, "vm.ReplicaEnded/1", VmEvent.ReplicaEnded.class);
@@ -313,21 +313,21 @@ public final class DecisionTypes implements KryoTypes {
      * @param firstManifestVersion the manifest version for {@code FORMAT_1}
      */
     private static <T> void registerWithLegacyFormats1And2(
-            Registry registry, int id, String name, int firstManifestVersion, Class<T> type) {
+            Registry registry, int id, String manifestName, int firstManifestVersion, Class<T> type) {
         registry.upcast(
-                name + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_1);
-        registerWithLegacyFormat2(registry, id, name, firstManifestVersion + 1, type);
+                manifestName + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_1);
+        registerWithLegacyFormat2(registry, id, manifestName, firstManifestVersion + 1, type);
     }
 
     private static <T> void registerWithLegacyFormat2(
-            Registry registry, int id, String name, int firstManifestVersion, Class<T> type) {
+            Registry registry, int id, String manifestName, int firstManifestVersion, Class<T> type) {
         registry.upcast(
-                name + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_2);
-        registry.persisted(id, name + "/" + (firstManifestVersion + 1), type);
-        registry.writtenAs(name + "/" + firstManifestVersion, type);
+                manifestName + "/" + firstManifestVersion, type, Function.identity(), LegacyVm.FORMAT_2);
+        registry.persisted(id, manifestName + "/" + (firstManifestVersion + 1), type);
+        registry.writtenAs(manifestName + "/" + firstManifestVersion, type);
     }
 
-    private static void replicationEvents(Registry registry) {
+    private static void registerReplicationEvents(Registry registry) {
         registry.persisted(276, "vm.LevelChanged/1", VmEvent.LevelChanged.class);
         registry.persisted(277, "vm.PairingTried/2", VmEvent.PairingTried.class);
         registry.persisted(278, "vm.NoPartnerFound/1", VmEvent.NoPeerFound.class);
@@ -344,7 +344,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.persisted(290, "vm.OwnDiskLeft/1", VmEvent.LocalDisksOutdated.class);
     }
 
-    private static void states(Registry registry) {
+    private static void registerStates(Registry registry) {
         registry.persisted(320, "server.state.Unknown/1", ServerState.Unknown.class);
         registry.persisted(321, "server.state.Live/5", ServerState.Live.class);
         registry.upcast("server.state.Live/4", LegacyLiveV4.class, LegacyLiveV4::toCurrent);
@@ -386,7 +386,7 @@ public final class DecisionTypes implements KryoTypes {
                 registry, 352, "vm.state.GoingSolo", 4, VmState.GoingSolo.class);
     }
 
-    private static void inputs(Registry registry) {
+    private static void registerInputsAndActions(Registry registry) {
         registry.nested(400, dev.belay.decision.server.ServerInput.Join.class);
         registry.nested(401, dev.belay.decision.server.ServerInput.Reserve.class);
         registry.nested(402, dev.belay.decision.server.ServerInput.Release.class);
@@ -448,7 +448,7 @@ public final class DecisionTypes implements KryoTypes {
         registry.nested(473, VmAction.SetIsos.class, since(2));
         registry.nested(474, Vm.Revert.class, since(3));
         registry.nested(475, VmInput.Revert.class, since(3));
-        registry.nested(834, VmInput.HoldDisks.class, since(4));
+        registry.nested(834, VmInput.BeginDiskJob.class, since(4));
         registry.nested(835, VmInput.DiskJobFinished.class, since(4));
         registry.nested(836, VmAction.CheckDiskJob.class, since(4));
         registry.nested(476, VmInput.DisksGrown.class, since(3));

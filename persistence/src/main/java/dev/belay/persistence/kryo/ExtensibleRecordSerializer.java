@@ -37,13 +37,13 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         this.laterCounts = laterCounts.clone();
         int registeredCount =
                 laterCounts.length == 0 ? initialCount : laterCounts[laterCounts.length - 1];
-        if (registeredCount != layout.size()) {
+        if (registeredCount != layout.componentCount()) {
             throw new IllegalArgumentException(
                     "%s is registered with %d components but has %d. Add the component count for cluster version %d to its registration"
                             .formatted(
                                     type.getSimpleName(),
                                     registeredCount,
-                                    layout.size(),
+                                    layout.componentCount(),
                                     ClusterVersion.NEWEST));
         }
         this.defaults = layout.values(defaults);
@@ -61,19 +61,19 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         int count = countToWrite(values);
         out.writeVarInt(count, true);
         for (int i = 0; i < count; i++) {
-            kryo.writeObject(out, values[i], serializer(kryo, i));
+            kryo.writeObject(out, values[i], componentSerializer(kryo, i));
         }
     }
 
     @Override
     public R read(Kryo kryo, Input in, Class<? extends R> requestedType) {
         int count = in.readVarInt(true);
-        if (count < initialCount || count > layout.size()) {
+        if (count < initialCount || count > layout.componentCount()) {
             throw new KryoException(
                     "Expected %d to %d fields of %s, but got %d%s"
                             .formatted(
                                     initialCount,
-                                    layout.size(),
+                                    layout.componentCount(),
                                     type.getSimpleName(),
                                     count,
                                     count > initialCount
@@ -82,7 +82,7 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         }
         var values = defaults.clone();
         for (int i = 0; i < count; i++) {
-            values[i] = kryo.readObject(in, layout.type(i), serializer(kryo, i));
+            values[i] = kryo.readObject(in, layout.componentType(i), componentSerializer(kryo, i));
         }
         return type.cast(layout.create(values));
     }
@@ -111,7 +111,7 @@ final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
         return count;
     }
 
-    private Serializer<?> serializer(Kryo kryo, int index) {
-        return kryo.getSerializer(layout.type(index));
+    private Serializer<?> componentSerializer(Kryo kryo, int index) {
+        return kryo.getSerializer(layout.componentType(index));
     }
 }

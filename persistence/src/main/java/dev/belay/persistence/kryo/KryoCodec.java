@@ -102,8 +102,8 @@ public final class KryoCodec {
      * Returns whether the manifest belongs to a legacy format. Data in such a format is upcast
      * (converted to the current type) when it is read.
      */
-    public boolean isUpcast(String manifest) {
-        return types.findEntry(manifest).map(TypeTable.ManifestEntry::isUpcast).orElse(false);
+    public boolean isLegacyManifest(String manifest) {
+        return types.findEntry(manifest).map(TypeTable.ManifestEntry::needsUpcast).orElse(false);
     }
 
     /** Returns the lowest cluster version in which all nodes can read the object. */
@@ -192,7 +192,7 @@ public final class KryoCodec {
         Object object;
         try {
             object =
-                    entry.isUpcast() && entry.type().isRecord()
+                    entry.needsUpcast() && entry.type().isRecord()
                             ? kryo.readObject(in, entry.type(), SortedRecordSerializer.INSTANCE)
                             : kryo.readObject(in, entry.type());
         } catch (RuntimeException e) {

@@ -60,7 +60,7 @@ final class KryoFactory {
         kryo.register(UUID.class, new ValueSerializers.UuidSerializer(), UUID_ID);
         kryo.register(byte[].class, new ValueSerializers.ByteArraySerializer(), BYTE_ARRAY_ID);
         kryo.register(ActorRef.class, new ActorRefSerializer(actorRefResolver), ACTOR_REF_ID);
-        types.classes().forEach((id, type) -> register(kryo, id, type));
+        types.classesById().forEach((id, type) -> register(kryo, id, type));
         return kryo;
     }
 

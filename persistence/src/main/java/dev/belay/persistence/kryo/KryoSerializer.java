@@ -66,14 +66,14 @@ public final class KryoSerializer extends SerializerWithStringManifest {
 
     private static List<KryoTypes> loadTypeProviders(ExtendedActorSystem system) {
         var providers = new ArrayList<KryoTypes>();
-        for (var name : system.settings().config().getStringList("belay.kryo.types")) {
+        for (var className : system.settings().config().getStringList("belay.kryo.types")) {
             try {
-                var type = Class.forName(name, true, system.dynamicAccess().classLoader());
+                var type = Class.forName(className, true, system.dynamicAccess().classLoader());
                 providers.add((KryoTypes) type.getConstructor().newInstance());
             } catch (ReflectiveOperationException | ClassCastException e) {
                 throw new IllegalArgumentException(
                         "Invalid entry '%s' in belay.kryo.types: must be a public class that implements KryoTypes"
-                                .formatted(name),
+                                .formatted(className),
                         e);
             }
         }

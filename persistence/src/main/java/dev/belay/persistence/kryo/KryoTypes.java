@@ -84,13 +84,13 @@ public interface KryoTypes {
          *
          * @param defaults provides the values of components that are missing from older data; these
          *     values must never change
-         * @param initialCount the number of components in the first cluster version
-         * @param laterCounts the number of components in the second cluster version, the third, and
+         * @param initialComponentCount the number of components in the first cluster version
+         * @param laterComponentCounts the number of components in the second cluster version, the third, and
          *     so on. The last number applies to all later versions, and must match the current
          *     record.
          */
         <R extends Record> void extensible(
-                int id, R defaults, int initialCount, int... laterCounts);
+                int id, R defaults, int initialComponentCount, int... laterComponentCounts);
 
         /**
          * Declares the types and enum constants that a cluster version introduces. They cannot be

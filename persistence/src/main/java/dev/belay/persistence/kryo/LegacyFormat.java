@@ -56,7 +56,7 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
     public static <R extends Record> LegacyFormat<R> withoutComponentCount(
             R defaults, List<String> componentNames) {
         var layout = RecordLayout.of(defaults.getClass());
-        var positions = layout.sortedPositions(componentNames);
+        var positions = layout.positionsInNameOrder(componentNames);
         return new LegacyFormat<>(
                 (Class<R>) defaults.getClass(),
                 (kryo, in) ->
@@ -70,12 +70,12 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
      */
     <P> LegacyFormat<P> mapTo(
             Class<P> replacementType,
-            Function<? super N, ? extends P> toCurrent,
-            Function<? super P, ? extends N> toLegacy) {
+            Function<? super N, ? extends P> toReplacement,
+            Function<? super P, ? extends N> toOriginal) {
         return new LegacyFormat<>(
                 replacementType,
-                (kryo, in) -> toCurrent.apply(reader.read(kryo, in)),
-                (kryo, out, object) -> writer.write(kryo, out, toLegacy.apply(object)));
+                (kryo, in) -> toReplacement.apply(reader.read(kryo, in)),
+                (kryo, out, object) -> writer.write(kryo, out, toOriginal.apply(object)));
     }
 
     /** Makes the Kryo instance use this format for {@code currentType}. */

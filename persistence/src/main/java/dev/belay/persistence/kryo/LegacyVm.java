@@ -4,11 +4,11 @@ import dev.belay.decision.DiskHistory;
 import dev.belay.decision.Failover;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.Vm.Problem;
-import dev.belay.decision.vm.state.Vm.SecondarySearch;
+import dev.belay.decision.vm.state.Vm.PairingAttempts;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.VmSpec;
@@ -34,9 +34,9 @@ record LegacyVm(
         Optional<Failover> failover,
         List<Failover> reports,
         @WireName("legs") Set<ServerName> upToDateServers,
-        @WireName("ending") List<RunRight> terminatingReplicas,
-        @WireName("pursuit") SecondarySearch secondarySearch,
-        Optional<RunRight> mirror,
+        @WireName("ending") List<ReplicaId> terminatingReplicas,
+        @WireName("pursuit") PairingAttempts pairingAttempts,
+        Optional<ReplicaId> mirror,
         @WireName("past") DiskHistory diskHistory,
         @WireName("trouble") Optional<Problem> problem) {
 
@@ -48,11 +48,11 @@ record LegacyVm(
     private static LegacyFormat<?>[] nestedFormats(int format) {
         return Stream.of(
                         LegacyFormat.withoutComponentCount(
-                                        of(SerializationDefaults.VM),
+                                        fromCurrent(SerializationDefaults.VM),
                                         wireNames(
                                                 "spec desired deleting epoch failures failoverCount failover reports legs ending pursuit mirror past",
                                                 format == 1 ? "" : "trouble"))
-                                .mapTo(Vm.class, LegacyVm::toCurrent, LegacyVm::of),
+                                .mapTo(Vm.class, LegacyVm::toCurrent, LegacyVm::fromCurrent),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.SPEC,
                                 wireNames(
@@ -74,7 +74,7 @@ record LegacyVm(
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.PROBLEM, wireNames("since what", "")),
                         LegacyFormat.withoutComponentCount(
-                                SerializationDefaults.SECONDARY_SEARCH,
+                                SerializationDefaults.PAIRING_ATTEMPTS,
                                 wireNames("failures refusals", "")),
                         LegacyFormat.withoutComponentCount(
                                 SerializationDefaults.NIC, wireNames("bridge mac address", "")),
@@ -90,19 +90,19 @@ record LegacyVm(
                 .toArray(LegacyFormat<?>[]::new);
     }
 
-    private static LegacyVm of(Vm vm) {
+    private static LegacyVm fromCurrent(Vm vm) {
         return new LegacyVm(
                 vm.spec(),
                 vm.desired(),
                 vm.deleting(),
                 vm.epoch(),
-                vm.failures(),
+                vm.consecutiveFailures(),
                 vm.failoverCount(),
                 vm.failover(),
-                vm.reports(),
+                vm.failoverReports(),
                 vm.upToDateServers(),
                 vm.terminatingReplicas(),
-                vm.secondarySearch(),
+                vm.pairingAttempts(),
                 vm.mirror(),
                 vm.diskHistory(),
                 vm.problem());
@@ -118,7 +118,7 @@ record LegacyVm(
                 epoch,
                 new Vm.FailureHistory(failures, failoverCount, failover, reports),
                 new Vm.DiskState(upToDateServers, diskHistory),
-                new Vm.PeerState(secondarySearch, mirror, terminatingReplicas),
+                new Vm.PeerState(pairingAttempts, mirror, terminatingReplicas),
                 problem);
     }
 

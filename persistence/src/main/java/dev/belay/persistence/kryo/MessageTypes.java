@@ -37,10 +37,10 @@ import dev.belay.vm.VmEntity;
 public final class MessageTypes implements KryoTypes {
     @Override
     public void register(Registry registry) {
-        messageContainingVm(registry, 500, "vm.Request", VmEntity.Request.class);
-        messageContainingVm(registry, 501, "vm.News", VmEntity.DeliverInput.class);
+        registerWithLegacyVmFormat(registry, 500, "vm.Request", VmEntity.Request.class);
+        registerWithLegacyVmFormat(registry, 501, "vm.News", VmEntity.DeliverInput.class);
         registry.message(502, "vm.Show", VmEntity.GetState.class);
-        messageContainingVm(registry, 505, "vm.Shown", VmEntity.CurrentState.class);
+        registerWithLegacyVmFormat(registry, 505, "vm.Shown", VmEntity.CurrentState.class);
         registry.message(506, "vm.Awake", VmEntity.Activate.class);
         registry.message(520, "server.Join", ServerEntity.Join.class);
         registry.message(521, "server.News", ServerEntity.DeliverInput.class);
@@ -53,25 +53,25 @@ public final class MessageTypes implements KryoTypes {
         registry.message(523, "server.Signed", ServerEntity.AuditedRequest.class, since(2));
         registry.message(529, "cluster.Signed", ClusterEntity.AuditedRequest.class, since(2));
         SingletonRequests.register(registry);
-        messageContainingVm(registry, 535, "entity.Done", Reply.Done.class);
+        registerWithLegacyVmFormat(registry, 535, "entity.Done", Reply.Done.class);
         registry.message(536, "entity.Refused", Reply.Refused.class);
-        messageContainingVm(registry, 540, "node.Order", ServerNode.ForwardToReplica.class);
+        registerWithLegacyVmFormat(registry, 540, "node.Order", ServerNode.ForwardToReplica.class);
         registry.message(541, "node.Welcome", ServerNode.Admitted.class);
         registry.message(542, "node.MustClean", ServerNode.CleanUp.class);
         registry.message(546, "node.Refused", ServerNode.AdmissionRefused.class);
-        serverQueries(registry);
+        registerServerQueries(registry);
         registry.message(545, "node.PairBeat", LegacyPairMessages.LegacyHeartbeat.class);
-        registry.message(547, "node.PairAsks", LegacyPairMessages.LegacyVouchRequest.class);
-        registry.message(548, "node.PairVouches", LegacyPairMessages.LegacyVouchGranted.class);
+        registry.message(547, "node.PairAsks", LegacyPairMessages.LegacyDeadlineExtensionRequest.class);
+        registry.message(548, "node.PairVouches", LegacyPairMessages.LegacyDeadlineExtensionGranted.class);
         registry.message(549, "node.PairRests", LegacyPairMessages.LegacyPeerRestarting.class);
         registry.message(590, "pairs.Heard", PairHeartbeats.Heartbeat.class, since(2));
         registry.message(591, "pairs.Rests", PairHeartbeats.PeerRestarting.class, since(2));
-        registry.message(592, "pairs.Asks", PairHeartbeats.VouchRequest.class, since(2));
-        registry.message(593, "pairs.Vouches", PairHeartbeats.VouchGranted.class, since(2));
+        registry.message(592, "pairs.Asks", PairHeartbeats.DeadlineExtensionRequest.class, since(2));
+        registry.message(593, "pairs.Vouches", PairHeartbeats.DeadlineExtensionGranted.class, since(2));
         registry.message(570, "drill.GetReady", DrillActor.Prepare.class, since(2));
         registry.message(571, "drill.AskFree", DrillActor.CheckIdle.class, since(2));
         registry.message(572, "drill.CutOff", DrillActor.Isolate.class, since(2));
-        registry.message(573, "drill.Consent", DrillActor.Consent.class, since(2));
+        registry.message(573, "drill.Consent", DrillActor.DrillReply.class, since(2));
         registry.nested(995, UplinkFailover.class);
         registry.message(996, "detour.Ask", UplinkFailoverActor.RequestUplink.class);
         registry.message(997, "detour.Opened", UplinkFailoverActor.TunnelOpened.class);
@@ -79,8 +79,8 @@ public final class MessageTypes implements KryoTypes {
         registry.message(999, "detour.GivenBack", UplinkFailoverActor.UplinkReleased.class);
     }
 
-    private static void serverQueries(Registry registry) {
-        messageContainingVm(registry, 543, "node.Check", ServerQueryHandler.CheckEligibility.class);
+    private static void registerServerQueries(Registry registry) {
+        registerWithLegacyVmFormat(registry, 543, "node.Check", ServerQueryHandler.CheckEligibility.class);
         registry.message(544, "node.Checked", EligibilityReport.class);
         registry.message(550, "node.Measure", ServerQueryHandler.GetLockstepStatistics.class);
         registry.message(551, "node.Measured", ServerQueryHandler.LockstepStatisticsResponse.class);
@@ -105,7 +105,7 @@ public final class MessageTypes implements KryoTypes {
         registry.nested(569, BackupParameters.class);
         registry.message(611, "node.StartBackup", ServerQueryHandler.StartBackup.class, since(3));
         registry.nested(612, BackupJob.class, since(3));
-        registry.nested(613, BackupJob.InUse.class, since(3));
+        registry.nested(613, BackupJob.DisksInUse.class, since(3));
         registry.nested(614, BackupJob.Offline.class, since(3));
         registry.nested(615, BackupOptions.class, since(3));
         registry.nested(616, BackupContext.class, since(3));
@@ -143,7 +143,7 @@ public final class MessageTypes implements KryoTypes {
      * Registers a message that may contain a VM or its specification, both of which have a legacy
      * format.
      */
-    private static void messageContainingVm(
+    private static void registerWithLegacyVmFormat(
             Registry registry, int id, String manifest, Class<?> type) {
         registry.message(id, manifest, type, LegacyVm.FORMAT_2);
     }

@@ -9,7 +9,7 @@ import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
 import dev.belay.model.PairAddress;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -40,7 +40,7 @@ public final class ModelTypes implements KryoTypes {
         registry.nested(101, ServerName.class);
         registry.nested(102, Epoch.class);
         registry.nested(103, Incarnation.class);
-        registry.nested(104, RunRight.class);
+        registry.nested(104, ReplicaId.class);
         registry.extensible(105, SerializationDefaults.SPEC, 11, 17, 25, 28);
         registry.extensible(106, SerializationDefaults.DISK, 6, 7, 9);
         registry.extensible(107, SerializationDefaults.NIC, 3, 4, 7);
@@ -62,7 +62,7 @@ public final class ModelTypes implements KryoTypes {
         registry.nested(123, Firmware.class);
         registry.nested(124, CloudInit.class);
         registry.nested(125, CloudNetwork.class);
-        registry.extensible(126, Hardware.LEGACY, 6, 6, 6, 7);
+        registry.extensible(126, Hardware.UNSPECIFIED, 6, 6, 6, 7);
         registry.nested(127, Ipv6.class);
         registry.nested(128, AdoptedDomain.class);
         registry.nested(129, AdoptedDomain.Driver.class);

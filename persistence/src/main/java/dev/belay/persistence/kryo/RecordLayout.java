@@ -26,7 +26,7 @@ final class RecordLayout {
     private final List<String> wireNames;
     private final Method[] accessors;
     private final Constructor<?> constructor;
-    private final int[] sortedPositions;
+    private final int[] positionsInNameOrder;
 
     private RecordLayout(Class<?> type) {
         var components = type.getRecordComponents();
@@ -43,18 +43,18 @@ final class RecordLayout {
             throw new IllegalStateException(type + " is not a record", e);
         }
         constructor.setAccessible(true);
-        sortedPositions = sortedPositions(wireNames);
+        positionsInNameOrder = positionsInNameOrder(wireNames);
     }
 
     static RecordLayout of(Class<?> type) {
         return CACHE.get(type);
     }
 
-    int size() {
+    int componentCount() {
         return accessors.length;
     }
 
-    Class<?> type(int position) {
+    Class<?> componentType(int position) {
         return accessors[position].getReturnType();
     }
 
@@ -62,11 +62,11 @@ final class RecordLayout {
      * Returns the positions of all components, sorted by wire name. The caller must not modify the
      * array.
      */
-    int[] sortedPositions() {
-        return sortedPositions;
+    int[] positionsInNameOrder() {
+        return positionsInNameOrder;
     }
 
-    int[] sortedPositions(List<String> names) {
+    int[] positionsInNameOrder(List<String> names) {
         if (!wireNames.containsAll(names)) {
             throw new IllegalArgumentException(
                     "%s has the wire names %s, but needs %s"

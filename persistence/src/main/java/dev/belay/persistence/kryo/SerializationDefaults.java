@@ -33,7 +33,7 @@ final class SerializationDefaults {
     static final OrphanedDisks ORPHANED_DISKS =
             new OrphanedDisks(List.of(), Set.of(), List.of(), false);
     static final Vm.Problem PROBLEM = new Vm.Problem(Instant.EPOCH, "");
-    static final Vm.SecondarySearch SECONDARY_SEARCH = Vm.SecondarySearch.NONE;
+    static final Vm.PairingAttempts PAIRING_ATTEMPTS = Vm.PairingAttempts.NONE;
     static final Vm VM = Vm.create(SPEC, DesiredState.STOPPED, Epoch.NONE);
 
     private SerializationDefaults() {}

@@ -3,7 +3,7 @@ package dev.belay.persistence.kryo;
 import static dev.belay.persistence.kryo.KryoTypes.since;
 
 import dev.belay.decision.access.AccessInput;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.drill.plan.DrillPlanInput;
 import dev.belay.decision.encryption.EncryptionInput;
@@ -27,11 +27,11 @@ final class SingletonRequests {
 
     record RequestWithOptionalAudit(
             Object input,
-            @WireName("by") Optional<RequestAudited> audit,
+            @WireName("by") Optional<AuditRecord> audit,
             ActorRef<Reply<Object>> replyTo) {}
 
     record RequestWithRequiredAudit(
-            Object input, @WireName("by") RequestAudited audit, ActorRef<Reply<Object>> replyTo) {}
+            Object input, @WireName("by") AuditRecord audit, ActorRef<Reply<Object>> replyTo) {}
 
     static void register(KryoTypes.Registry registry) {
         registry.message(617, "singleton.Request", Request.class, since(3));

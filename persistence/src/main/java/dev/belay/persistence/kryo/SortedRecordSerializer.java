@@ -20,21 +20,21 @@ final class SortedRecordSerializer extends Serializer<Object> {
     @Override
     public void write(Kryo kryo, Output out, Object record) {
         var layout = RecordLayout.of(record.getClass());
-        writeComponents(kryo, out, layout, layout.sortedPositions(), record);
+        writeComponents(kryo, out, layout, layout.positionsInNameOrder(), record);
     }
 
     @Override
     public Object read(Kryo kryo, Input in, Class<?> type) {
         var layout = RecordLayout.of(type);
-        var values = new Object[layout.size()];
-        return readComponents(kryo, in, layout, layout.sortedPositions(), values);
+        var values = new Object[layout.componentCount()];
+        return readComponents(kryo, in, layout, layout.positionsInNameOrder(), values);
     }
 
     static void writeComponents(
             Kryo kryo, Output out, RecordLayout layout, int[] positions, Object record) {
         var values = layout.values(record);
         for (int position : positions) {
-            var type = layout.type(position);
+            var type = layout.componentType(position);
             if (type.isPrimitive()) {
                 kryo.writeObject(out, values[position]);
             } else if (kryo.isFinal(type)) {
@@ -52,7 +52,7 @@ final class SortedRecordSerializer extends Serializer<Object> {
     static Object readComponents(
             Kryo kryo, Input in, RecordLayout layout, int[] positions, Object[] values) {
         for (int position : positions) {
-            var type = layout.type(position);
+            var type = layout.componentType(position);
             if (type.isPrimitive()) {
                 values[position] = kryo.readObject(in, type);
             } else if (kryo.isFinal(type)) {

@@ -21,14 +21,14 @@ final class TypeTable implements KryoTypes.Registry {
     record ManifestEntry(
             Class<?> type,
             Function<Object, Object> toCurrent,
-            boolean isUpcast,
+            boolean needsUpcast,
             List<LegacyFormat<?>> legacyFormats) {}
 
     private final Map<Integer, Class<?>> classesById = new LinkedHashMap<>();
-    private final Map<Class<?>, String> manifests = new LinkedHashMap<>();
-    private final Map<Class<?>, String> legacyManifests = new LinkedHashMap<>();
+    private final Map<Class<?>, String> manifestsByClass = new LinkedHashMap<>();
+    private final Map<Class<?>, String> legacyManifestsByClass = new LinkedHashMap<>();
     private final VersionRequirements versionRequirements = new VersionRequirements();
-    private final Map<String, ManifestEntry> entries = new LinkedHashMap<>();
+    private final Map<String, ManifestEntry> entriesByManifest = new LinkedHashMap<>();
     private final Set<String> persistedManifests = new TreeSet<>();
 
     private final Map<String, Function<Object, Optional<?>>> wireConverters = new LinkedHashMap<>();
@@ -67,11 +67,11 @@ final class TypeTable implements KryoTypes.Registry {
 
     private void assignManifest(String manifest, Class<?> type) {
         addEntry(manifest, new ManifestEntry(type, Function.identity(), false, List.of()));
-        manifests.put(type, manifest);
+        manifestsByClass.put(type, manifest);
     }
 
     private void addEntry(String manifest, ManifestEntry entry) {
-        var existing = entries.putIfAbsent(manifest, entry);
+        var existing = entriesByManifest.putIfAbsent(manifest, entry);
         if (existing != null) {
             throw new IllegalArgumentException(
                     "Manifest '%s' is assigned to both %s and %s"
@@ -100,10 +100,10 @@ final class TypeTable implements KryoTypes.Registry {
 
     @Override
     public <R extends Record> void extensible(
-            int id, R defaults, int initialCount, int... laterCounts) {
+            int id, R defaults, int initialComponentCount, int... laterComponentCounts) {
         nested(id, defaults.getClass());
-        versionRequirements.addExtensible(
-                new ExtensibleRecordSerializer<>(defaults, initialCount, laterCounts));
+        versionRequirements.addExtensibleSerializer(
+                new ExtensibleRecordSerializer<>(defaults, initialComponentCount, laterComponentCounts));
     }
 
     @Override
@@ -147,16 +147,16 @@ final class TypeTable implements KryoTypes.Registry {
      * Returns the persisted types and the message types, but not the types that only occur nested.
      */
     List<Class<?>> topLevelTypes() {
-        return List.copyOf(manifests.keySet());
+        return List.copyOf(manifestsByClass.keySet());
     }
 
-    Map<Integer, Class<?>> classes() {
+    Map<Integer, Class<?>> classesById() {
         return classesById;
     }
 
     @Override
     public void writtenAs(String manifest, Class<?> type) {
-        legacyManifests.put(type, manifest);
+        legacyManifestsByClass.put(type, manifest);
     }
 
     @Override
@@ -187,11 +187,11 @@ final class TypeTable implements KryoTypes.Registry {
 
     /** Returns the manifest of the oldest format that can represent the object without loss. */
     private Optional<String> manifest(Object object) {
-        var legacyManifest = legacyManifests.get(object.getClass());
+        var legacyManifest = legacyManifestsByClass.get(object.getClass());
         return legacyManifest != null
                         && versionRequirements.requiredVersion(object) == ClusterVersion.FIRST
                 ? Optional.of(legacyManifest)
-                : Optional.ofNullable(manifests.get(object.getClass()));
+                : Optional.ofNullable(manifestsByClass.get(object.getClass()));
     }
 
     /** Returns the lowest cluster version in which all nodes can read the object. */
@@ -205,7 +205,7 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     Optional<ManifestEntry> findEntry(String manifest) {
-        return Optional.ofNullable(entries.get(manifest));
+        return Optional.ofNullable(entriesByManifest.get(manifest));
     }
 
     /** Returns all manifests that may occur in storage, including legacy manifests. */

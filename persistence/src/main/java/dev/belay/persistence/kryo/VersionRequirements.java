@@ -24,7 +24,7 @@ final class VersionRequirements {
         introducedIn.put(typeOrConstant, version);
     }
 
-    void addExtensible(ExtensibleRecordSerializer<?> serializer) {
+    void addExtensibleSerializer(ExtensibleRecordSerializer<?> serializer) {
         extensibleSerializers.put(serializer.type(), serializer);
     }
 

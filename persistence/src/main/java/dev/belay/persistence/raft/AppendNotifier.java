@@ -17,7 +17,7 @@ final class AppendNotifier implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(AppendNotifier.class);
 
     private final List<Runnable> listeners = new CopyOnWriteArrayList<>();
-    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private final AtomicBoolean isRunScheduled = new AtomicBoolean();
     private final ExecutorService executor =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().name("journal-news").daemon().factory());
@@ -28,14 +28,14 @@ final class AppendNotifier implements AutoCloseable {
     }
 
     void notifyListeners() {
-        if (!executor.isShutdown() && scheduled.compareAndSet(false, true)) {
+        if (!executor.isShutdown() && isRunScheduled.compareAndSet(false, true)) {
             executor.execute(this::runListeners);
         }
     }
 
     private void runListeners() {
         // Reset the flag first, so that a concurrent append triggers another round.
-        scheduled.set(false);
+        isRunScheduled.set(false);
         for (var listener : listeners) {
             try {
                 listener.run();

@@ -13,7 +13,7 @@ import org.apache.pekko.serialization.Serialization;
  * which they were stored.
  */
 final class RaftFeed implements JournalFeed {
-    private static final int PAGE_BYTES = 1 << 20;
+    private static final int MAX_BYTES_PER_READ = 1 << 20;
 
     private final RaftJournal journal;
     private final Serialization serialization;
@@ -24,15 +24,15 @@ final class RaftFeed implements JournalFeed {
     }
 
     @Override
-    public CompletionStage<List<Entry>> read(long from, int maxEvents) {
-        return journal.history(new Query.History(from, maxEvents, PAGE_BYTES))
+    public CompletionStage<List<Entry>> read(long fromOffset, int maxEvents) {
+        return journal.history(new Query.History(fromOffset, maxEvents, MAX_BYTES_PER_READ))
                 .thenApply(entries -> entries.stream().map(this::deserialize).toList());
     }
 
     private Entry deserialize(HistoryEntry entry) {
-        var event = serialization.deserialize(entry.event().bytes(), PersistentRepr.class).get();
+        var persistentRepr = serialization.deserialize(entry.event().bytes(), PersistentRepr.class).get();
         return new Entry(
-                entry.offset(), entry.persistenceId(), entry.event().sequenceNr(), event.payload());
+                entry.offset(), entry.persistenceId(), entry.event().sequenceNr(), persistentRepr.payload());
     }
 
     @Override
@@ -41,7 +41,7 @@ final class RaftFeed implements JournalFeed {
     }
 
     @Override
-    public Runnable onAppend(Runnable listener) {
+    public Runnable addAppendListener(Runnable listener) {
         return journal.addAppendListener(listener);
     }
 }

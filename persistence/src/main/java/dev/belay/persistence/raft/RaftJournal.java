@@ -63,7 +63,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class RaftJournal implements LeaseAuthority, ClusterFormation, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftJournal.class);
-    private static final Duration MONITOR_INTERVAL = Duration.ofMillis(500);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
     private static final Duration RECENT_CONTACT_WINDOW = Duration.ofSeconds(2);
 
     private static final int MAX_PROBE_ATTEMPTS = 3;
@@ -80,12 +80,12 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /**
      * This node's view of the quorum.
      *
-     * @param sinceQuorum the time since a majority last replied
+     * @param sinceQuorumContact the time since a majority last replied
      */
-    public record Health(Optional<String> leader, boolean isLeader, Duration sinceQuorum) {}
+    public record Health(Optional<String> leader, boolean isLeader, Duration sinceQuorumContact) {}
 
     private final JournalSettings settings;
-    private final Optional<VoterPeer> voter;
+    private final Optional<VoterPeer> localVoter;
     private final JournalClient client;
     private final AppendNotifier appendNotifier = new AppendNotifier();
     private final DurationHistogram appendLatency = new DurationHistogram();
@@ -112,22 +112,22 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         this.onFatal = onFatal;
         // The peer's first notifications can arrive before the client exists.
         var clientFuture = new CompletableFuture<JournalClient>();
-        voter =
+        localVoter =
                 settings.isVoter()
                         ? Optional.of(VoterPeer.start(settings, stateMachineListener(clientFuture)))
                         : Optional.empty();
-        client = new JournalClient(settings, voter);
+        client = new JournalClient(settings, localVoter);
         clientFuture.complete(client);
-        voter.ifPresent(peer ->
+        localVoter.ifPresent(voter ->
                 new VoterBootstrap(
                                 settings,
                                 client,
-                                peer,
-                                reason -> terminate(reason, onDataLoss),
+                                voter,
+                                reason -> reportTerminationOnce(reason, onDataLoss),
                                 this::reportFatal,
                                 onRollback)
                         .start());
-        client.schedule(MONITOR_INTERVAL, this::monitor);
+        client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
     }
 
     /**
@@ -201,28 +201,28 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     private void reportFatal(String reason) {
-        terminate(reason, onFatal);
+        reportTerminationOnce(reason, onFatal);
     }
 
-    private void terminate(String reason, Consumer<String> handler) {
+    private void reportTerminationOnce(String reason, Consumer<String> handler) {
         if (terminated.compareAndSet(false, true)) {
             handler.accept(reason);
         }
     }
 
-    private void monitor() {
+    private void pollVoterOrQuorum() {
         if (terminated.get()) {
             return;
         }
-        if (voter.isPresent()) {
-            if (voter.get().isAlive()) {
+        if (localVoter.isPresent()) {
+            if (localVoter.get().isAlive()) {
                 try {
-                    voter.get().poll();
+                    localVoter.get().poll();
                 } finally {
-                    if (activeVoter().isPresent()) {
-                        client.schedule(MONITOR_INTERVAL, this::monitor);
+                    if (activeLocalVoter().isPresent()) {
+                        client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
                     } else {
-                        pollStatus();
+                        pollQuorumStatus();
                     }
                 }
             } else {
@@ -232,26 +232,26 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             }
             return;
         }
-        pollStatus();
+        pollQuorumStatus();
     }
 
     /**
      * Returns the local voter if its copy of the journal can serve reads. A voter that is waiting
      * to join may still have an empty copy.
      */
-    private Optional<VoterPeer> activeVoter() {
-        return voter.filter(peer ->
-                !settings.hasDynamicVoters() || (peer.hasJoinedGroup() && !peer.isResyncing()));
+    private Optional<VoterPeer> activeLocalVoter() {
+        return localVoter.filter(voter ->
+                !settings.hasDynamicVoters() || (voter.hasLocalGroup() && !voter.isResyncing()));
     }
 
-    private void pollStatus() {
+    private void pollQuorumStatus() {
         var _ =
                 read(new Query.Status())
                         .whenComplete((reply, _) -> {
                             if (reply instanceof JournalReply.Status status) {
                                 updateStatus(status);
                             }
-                            client.schedule(MONITOR_INTERVAL, this::monitor);
+                            client.schedule(POLL_INTERVAL, this::pollVoterOrQuorum);
                         });
     }
 
@@ -277,7 +277,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     @Override
     public CompletionStage<Void> recordBoot(ServerName node, UUID runId) {
-        if (voter.map(VoterPeer::isLogUnverified).orElse(false)) {
+        if (localVoter.map(VoterPeer::isLogUnverified).orElse(false)) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(
                             "this node is still verifying with the other voters that its data was not rolled back"));
@@ -295,7 +295,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                     new ClusterFormation.FoundingResult.Granted(generation);
                             case JournalReply.FoundingRefused(var reason) ->
                                     new ClusterFormation.FoundingResult.Refused(reason);
-                            default -> throw rejection(reply);
+                            default -> throw toException(reply);
                         });
     }
 
@@ -306,20 +306,20 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     @Override
     public long newestGeneration() {
-        return activeVoter()
-                .map(peer -> peer.stateMachine().generation())
+        return activeLocalVoter()
+                .map(voter -> voter.stateMachine().generation())
                 .orElseGet(() -> lastStatus.generation());
     }
 
     // Cluster version
 
     /** Returns the latest cluster version that this node has seen, which never decreases. */
-    public int version() {
+    public int clusterVersion() {
         // A joining voter's local copy is still empty, so also consider the status read from the
         // quorum.
         return Math.max(
                 lastStatus.version(),
-                activeVoter().map(peer -> peer.stateMachine().version()).orElse(0));
+                activeLocalVoter().map(voter -> voter.stateMachine().clusterVersion()).orElse(0));
     }
 
     /**
@@ -346,18 +346,18 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                                     + name));
         }
         var voterId = RaftPeerId.valueOf(name);
-        if (!client.voters().contains(voterId)) {
+        if (!client.votersToContact().contains(voterId)) {
             return CompletableFuture.failedFuture(
                     new JournalException.Refused(name + " is not a voting node"));
         }
-        return hasData(voterId, MAX_PROBE_ATTEMPTS)
+        return probeForData(voterId, MAX_PROBE_ATTEMPTS)
                 .thenCompose(hasData ->
                         hasData
                                 ? CompletableFuture.failedFuture(
                                         new JournalException.Refused(
                                                 name
                                                         + " still has its copy of the cluster log and does not need to be readmitted"))
-                                : client.sendToLeader(VoterRequestHandler.removeVoter(name)))
+                                : client.sendToLeader(VoterRequestHandler.encodeRemoveVoter(name)))
                 .thenCompose(_ -> submitExpectingDone(new Command.ReadmitVoter(name)));
     }
 
@@ -365,7 +365,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Returns whether a voter still has its data. Failed probes are retried, because the connection
      * may just be reopening.
      */
-    private CompletableFuture<Boolean> hasData(RaftPeerId voterId, int attemptsLeft) {
+    private CompletableFuture<Boolean> probeForData(RaftPeerId voterId, int attemptsLeft) {
         return client.queryLocalCopy(
                         voterId, QueryCodec.encode(new Query.VoterRegistration(voterId.toString())))
                 .handle((_, failure) -> Optional.ofNullable(failure))
@@ -378,7 +378,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                     var retry = new CompletableFuture<Boolean>();
                     client.schedule(
                             PROBE_RETRY_DELAY,
-                            () -> hasData(voterId, attemptsLeft - 1).thenAccept(retry::complete));
+                            () -> probeForData(voterId, attemptsLeft - 1).thenAccept(retry::complete));
                     return retry;
                 });
     }
@@ -393,17 +393,17 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      */
     public synchronized CompletionStage<Void> changeVoters(Map<String, String> desiredVoters) {
         if (voterChange.isDone()) {
-            voterChange = nextChange(desiredVoters);
+            voterChange = startNextVoterChange(desiredVoters);
         }
         return voterChange;
     }
 
-    private CompletableFuture<Void> nextChange(Map<String, String> desiredVoters) {
+    private CompletableFuture<Void> startNextVoterChange(Map<String, String> desiredVoters) {
         if (!isLeader()) {
             return CompletableFuture.completedFuture(null);
         }
         try {
-            var configuration = voter.orElseThrow().configuration();
+            var configuration = localVoter.orElseThrow().configuration();
             if (configuration.current().keySet().equals(desiredVoters.keySet())) {
                 return CompletableFuture.completedFuture(null);
             }
@@ -425,9 +425,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Returns whether the local Raft configuration has exactly these voters and no change in
      * progress.
      */
-    public boolean hasVoters(Set<String> ids) {
+    public boolean hasExactVoters(Set<String> ids) {
         try {
-            var configuration = voter.orElseThrow().configuration();
+            var configuration = localVoter.orElseThrow().configuration();
             return configuration.previous().isEmpty()
                     && configuration.current().keySet().equals(ids);
         } catch (IOException _) {
@@ -439,7 +439,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * Returns whether this node runs a voter that has not been added to the Raft configuration yet.
      */
     public boolean isAwaitingPromotion() {
-        return settings.hasDynamicVoters() && voter.isPresent() && activeVoter().isEmpty();
+        return settings.hasDynamicVoters() && localVoter.isPresent() && activeLocalVoter().isEmpty();
     }
 
     /**
@@ -448,7 +448,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      */
     public CompletionStage<Boolean> wasRemovedAsVoter() {
         if (!settings.hasDynamicVoters()
-                || voter.filter(peer -> peer.hasJoinedGroup() && !peer.isResyncing()).isEmpty()) {
+                || localVoter.filter(voter -> voter.hasLocalGroup() && !voter.isResyncing()).isEmpty()) {
             return CompletableFuture.completedFuture(false);
         }
         return client.readConfiguration(QueryCodec.encode(new Query.Status()))
@@ -505,7 +505,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 "Voters are changing from {} to {}",
                 configuration.allVoterIds(),
                 nextVoters.keySet());
-        var change = voter.orElseThrow().stateMachine().changeVoters(configuration, nextVoters);
+        var change = localVoter.orElseThrow().stateMachine().changeVoters(configuration, nextVoters);
         var addedVoters = new TreeSet<>(nextVoters.keySet());
         addedVoters.removeAll(configuration.current().keySet());
         monitorVoterChange(change, addedVoters);
@@ -550,7 +550,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     /** Returns the voters in the local Raft configuration. */
     List<String> voterIds() throws IOException {
-        return voter.orElseThrow().voterIds();
+        return localVoter.orElseThrow().voterIds();
     }
 
     /**
@@ -558,7 +558,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      */
     VoterTable.Registration registration(String name) {
         var reply =
-                voter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
+                localVoter.orElseThrow().stateMachine().queryLocally(new Query.VoterRegistration(name));
         return expectReply(JournalReply.VoterRegistration.class, reply).registration();
     }
 
@@ -567,7 +567,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * unable to.
      */
     public Optional<String> voterProblem() {
-        return voter.flatMap(VoterPeer::problem);
+        return localVoter.flatMap(VoterPeer::problem);
     }
 
     /** Returns whether the entity has ever stored an event, as confirmed by a majority. */
@@ -582,17 +582,17 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 Optional.ofNullable(client.leader())
                         .map(RaftPeerId::toString)
                         .map(VoterIds::nodeName);
-        return new Health(leader, isLeader(), client.sinceQuorum());
+        return new Health(leader, isLeader(), client.timeSinceQuorumContact());
     }
 
     /** Returns whether a majority has replied to this node within the given time. */
-    public boolean hasQuorumContactWithin(Duration age) {
-        return client.sinceQuorum().compareTo(age) <= 0;
+    public boolean hasQuorumContactWithin(Duration window) {
+        return client.timeSinceQuorumContact().compareTo(window) <= 0;
     }
 
     /** Returns whether this node is the Raft leader, according to local state. */
     public boolean isLeader() {
-        return voter.map(VoterPeer::isLeader).orElse(false);
+        return localVoter.map(VoterPeer::isLeader).orElse(false);
     }
 
     /**
@@ -600,7 +600,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * are caught up. The result is empty unless this node is the leader.
      */
     public Set<String> leaderCandidates() {
-        return voter.map(VoterPeer::leaderCandidates).orElse(Set.of()).stream()
+        return localVoter.map(VoterPeer::leaderCandidates).orElse(Set.of()).stream()
                 .map(VoterIds::nodeName)
                 .collect(Collectors.toUnmodifiableSet());
     }
@@ -615,9 +615,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     CompletionStage<Void> transferLeadership(String to, Duration timeout) {
-        var peer = voter.orElseThrow();
-        var id = VoterIds.findForNode(to, peer.leaderCandidates()).orElse(to);
-        return peer.transferLeadership(RaftPeerId.valueOf(id), timeout);
+        var voter = localVoter.orElseThrow();
+        var id = VoterIds.findForNode(to, voter.leaderCandidates()).orElse(to);
+        return voter.transferLeadership(RaftPeerId.valueOf(id), timeout);
     }
 
     /** Returns the leader's name, according to local state. */
@@ -630,8 +630,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * timeout after the leader fails. On a non-voter, it stays true once any leader has been seen.
      */
     public boolean hasLeader() {
-        return activeVoter().isPresent()
-                ? activeVoter().get().leader() != null
+        return activeLocalVoter().isPresent()
+                ? activeLocalVoter().get().leader() != null
                 : client.leader() != null;
     }
 
@@ -641,14 +641,14 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
      * provide two replies per second.
      */
     public boolean hasQuorumContact() {
-        return activeVoter().isPresent()
+        return activeLocalVoter().isPresent()
                 ? hasLeader()
                 : hasQuorumContactWithin(RECENT_CONTACT_WINDOW);
     }
 
     /** Returns whether the local copy of the journal appears to be keeping up with the quorum. */
     public boolean isCurrent() {
-        return hasQuorumContact() && voter.filter(VoterPeer::isDiskStalled).isEmpty();
+        return hasQuorumContact() && localVoter.filter(VoterPeer::isDiskStalled).isEmpty();
     }
 
     /** Returns how long this node's appends took to be stored by a majority. */
@@ -659,11 +659,11 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     // Operations for the Pekko plugins
 
     CompletionStage<JournalReply> append(Command.Append append) {
-        var startNanos = TimeMark.now();
+        var startedAt = TimeMark.now();
         return submit(append)
                 .whenComplete((_, failure) -> {
                     if (failure == null) {
-                        appendLatency.add(startNanos.elapsed());
+                        appendLatency.add(startedAt.elapsed());
                     }
                 });
     }
@@ -705,18 +705,18 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /** Returns events in global order, from the local copy if there is one. */
     CompletionStage<List<HistoryEntry>> history(Query.History query) {
         CompletableFuture<JournalReply> reply =
-                activeVoter()
-                        .map(peer ->
+                activeLocalVoter()
+                        .map(voter ->
                                 CompletableFuture.supplyAsync(
-                                        () -> peer.stateMachine().queryLocally(query),
+                                        () -> voter.stateMachine().queryLocally(query),
                                         client::execute))
                         .orElseGet(() -> read(query));
         return reply.thenApply(result -> expectReply(JournalReply.History.class, result).entries());
     }
 
     long newestOffset() {
-        return activeVoter()
-                .map(peer -> peer.stateMachine().newestOffset())
+        return activeLocalVoter()
+                .map(voter -> voter.stateMachine().newestOffset())
                 .orElseGet(() -> lastStatus.newestOffset());
     }
 
@@ -750,10 +750,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         if (expected.isInstance(reply)) {
             return expected.cast(reply);
         }
-        throw rejection(reply);
+        throw toException(reply);
     }
 
-    static JournalException rejection(JournalReply reply) {
+    static JournalException toException(JournalReply reply) {
         return new JournalException.Refused("The cluster log rejected the request: " + reply);
     }
 
@@ -770,9 +770,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         } catch (IOException e) {
             LOG.warn("Cannot close the cluster log client", e);
         }
-        voter.ifPresent(peer -> {
+        localVoter.ifPresent(voter -> {
             try {
-                peer.close();
+                voter.close();
             } catch (IOException e) {
                 LOG.warn("Cannot close the Raft peer", e);
             }

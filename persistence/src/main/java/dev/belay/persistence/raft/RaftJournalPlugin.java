@@ -34,8 +34,8 @@ import scala.jdk.javaapi.FutureConverters;
 public final class RaftJournalPlugin extends AsyncWriteJournal {
     private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");
 
-    private static final int PAGE_EVENTS = 500;
-    private static final int PAGE_BYTES = 1 << 20;
+    private static final int MAX_PAGE_EVENTS = 500;
+    private static final int MAX_PAGE_BYTES = 1 << 20;
 
     private final RaftJournal journal = JournalExtension.get(context().system()).journal();
     private final Serialization serialization = SerializationExtension.get(context().system());
@@ -71,16 +71,16 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
     private Command.Append toCommand(AtomicWrite write) throws java.io.NotSerializableException {
         var events = new ArrayList<StoredEvent>();
         var guards = new ArrayList<JournalGuard>();
-        var writer = "";
+        var writerUuid = "";
         for (var repr : CollectionConverters.asJava(write.payload())) {
-            writer = repr.writerUuid();
+            writerUuid = repr.writerUuid();
             if (payload(repr) instanceof GuardedEvent guarded) {
                 guards.addAll(guarded.guards());
             }
             events.add(new StoredEvent(repr.sequenceNr(), serialize(repr)));
         }
         var id = write.persistenceId();
-        return new Command.Append(id, writer, belongsInHistory(id), events, guards);
+        return new Command.Append(id, writerUuid, belongsInHistory(id), events, guards);
     }
 
     private static Object payload(PersistentRepr repr) {
@@ -124,7 +124,7 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
                                             append.persistenceId(),
                                             append.events().getFirst().sequenceNr(),
                                             highestSequenceNr));
-            default -> throw RaftJournal.rejection(reply);
+            default -> throw RaftJournal.toException(reply);
         };
     }
 
@@ -144,8 +144,8 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
         if (max <= 0 || from > to) {
             return CompletableFuture.completedFuture(null);
         }
-        int pageSize = (int) Math.min(max, PAGE_EVENTS);
-        return journal.events(new Query.Events(persistenceId, from, to, pageSize, PAGE_BYTES))
+        int pageSize = (int) Math.min(max, MAX_PAGE_EVENTS);
+        return journal.events(new Query.Events(persistenceId, from, to, pageSize, MAX_PAGE_BYTES))
                 .thenCompose(events -> {
                     if (events.isEmpty()) {
                         return CompletableFuture.completedFuture(null);

@@ -26,13 +26,13 @@ public final class RaftSnapshotStore extends SnapshotStore {
     public Future<Optional<SelectedSnapshot>> doLoadAsync(
             String persistenceId, SnapshotSelectionCriteria criteria) {
         return FutureConverters.asScala(
-                journal.loadSnapshot(persistenceId, range(criteria))
+                journal.loadSnapshot(persistenceId, toRange(criteria))
                         .thenApply(reply ->
                                 switch (reply) {
                                     case JournalReply.NoSnapshot() -> Optional.empty();
                                     case JournalReply.Snapshot storedSnapshot ->
                                             Optional.of(deserialize(persistenceId, storedSnapshot));
-                                    default -> throw RaftJournal.rejection(reply);
+                                    default -> throw RaftJournal.toException(reply);
                                 }));
     }
 
@@ -47,10 +47,10 @@ public final class RaftSnapshotStore extends SnapshotStore {
 
     @Override
     public Future<Void> doSaveAsync(SnapshotMetadata metadata, Object snapshot) {
-        var bytes = serialization.serialize(new Snapshot(snapshot));
-        if (bytes.isFailure()) {
+        var serialized = serialization.serialize(new Snapshot(snapshot));
+        if (serialized.isFailure()) {
             return FutureConverters.asScala(
-                    CompletableFuture.<Void>failedFuture(bytes.failed().get()));
+                    CompletableFuture.<Void>failedFuture(serialized.failed().get()));
         }
         return FutureConverters.asScala(
                 journal.saveSnapshot(
@@ -58,7 +58,7 @@ public final class RaftSnapshotStore extends SnapshotStore {
                                 metadata.persistenceId(),
                                 metadata.sequenceNr(),
                                 metadata.timestamp(),
-                                bytes.get())));
+                                serialized.get())));
     }
 
     @Override
@@ -76,10 +76,10 @@ public final class RaftSnapshotStore extends SnapshotStore {
 
     @Override
     public Future<Void> doDeleteAsync(String persistenceId, SnapshotSelectionCriteria criteria) {
-        return FutureConverters.asScala(journal.deleteSnapshots(persistenceId, range(criteria)));
+        return FutureConverters.asScala(journal.deleteSnapshots(persistenceId, toRange(criteria)));
     }
 
-    private static SnapshotRange range(SnapshotSelectionCriteria criteria) {
+    private static SnapshotRange toRange(SnapshotSelectionCriteria criteria) {
         return new SnapshotRange(
                 criteria.minSequenceNr(),
                 criteria.maxSequenceNr(),

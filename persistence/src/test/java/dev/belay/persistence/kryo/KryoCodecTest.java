@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.belay.cluster.version.ClusterVersion;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -80,7 +80,7 @@ class KryoCodecTest {
 
     record Unregistered(String text) {}
 
-    record ModelValues(VmSpec spec, RunRight runRight) {}
+    record ModelValues(VmSpec spec, ReplicaId replicaId) {}
 
     static final class Types implements KryoTypes {
         @Override
@@ -99,7 +99,7 @@ class KryoCodecTest {
 
     private final KryoCodec codec = KryoCodec.of(List.of(new ModelTypes(), new Types()));
 
-    private static Everything everything() {
+    private static Everything recordWithAllTypes() {
         return new Everything(
                 "grüße",
                 1,
@@ -123,7 +123,7 @@ class KryoCodecTest {
 
     @Test
     void roundTripsRecordsWithAllComponentTypes() throws Exception {
-        assertThat(roundTrip(everything())).isEqualTo(everything());
+        assertThat(roundTrip(recordWithAllTypes())).isEqualTo(recordWithAllTypes());
         assertThat(roundTrip(new Empty())).isEqualTo(new Empty());
     }
 
@@ -148,11 +148,11 @@ class KryoCodecTest {
                                 new Placement(
                                         List.of(), List.of(new ServerName("alpha")), List.of()))
                         .withPriority(7);
-        var runRight =
-                new RunRight(
+        var replicaId =
+                new ReplicaId(
                         spec.name(), new Epoch(3), new ServerName("alpha"), new Incarnation(4));
-        assertThat(roundTrip(new ModelValues(spec, runRight)))
-                .isEqualTo(new ModelValues(spec, runRight));
+        assertThat(roundTrip(new ModelValues(spec, replicaId)))
+                .isEqualTo(new ModelValues(spec, replicaId));
     }
 
     @Test
@@ -172,7 +172,7 @@ class KryoCodecTest {
     }
 
     @Test
-    void unregisteredClassErrorMentionsClassAndSetting() {
+    void errorForUnregisteredClassMentionsClassAndSetting() {
         assertThatThrownBy(() -> codec.manifest(new Unregistered("x")))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("KryoCodecTest$Unregistered")
@@ -186,13 +186,13 @@ class KryoCodecTest {
     }
 
     @Test
-    void oldBytesAreUpcast() throws Exception {
+    void upcastsLegacyFormatToCurrentType() throws Exception {
         var oldCodec =
                 KryoCodec.of(
                         List.of(registry -> registry.persisted(900, "test.Name/1", OldName.class)));
         var bytes = oldCodec.toBytes(new OldName("ann"));
         assertThat(codec.fromBytes(bytes, "test.Name/1")).isEqualTo(new NewName("ann", "?"));
-        assertThat(codec.isUpcast("test.Name/1")).isTrue();
+        assertThat(codec.isLegacyManifest("test.Name/1")).isTrue();
     }
 
     record Address(String street, String town) {}
@@ -244,11 +244,11 @@ class KryoCodecTest {
     record TownList(List<Object> towns) {}
 
     /** Returns a codec that registers the class of {@code defaults} as an extensible record. */
-    private static KryoCodec townCodec(Record defaults, int... laterCounts) {
+    private static KryoCodec townCodec(Record defaults, int... laterComponentCounts) {
         return KryoCodec.of(
                 List.of(registry -> {
                     registry.persisted(1110, "test.TownList/1", TownList.class);
-                    registry.extensible(1111, defaults, 2, laterCounts);
+                    registry.extensible(1111, defaults, 2, laterComponentCounts);
                 }));
     }
 
@@ -275,7 +275,7 @@ class KryoCodecTest {
     }
 
     @Test
-    void olderNodeReadsRecordWhoseNewComponentsAreDefault() throws Exception {
+    void oldNodeReadsRecordWhoseNewComponentsEqualTheirDefaults() throws Exception {
         var bytes =
                 NEW_NODE_CODEC.toBytes(new TownList(List.of(extendedTownWithDefaults("Ulm", 9))));
 
@@ -284,7 +284,7 @@ class KryoCodecTest {
     }
 
     @Test
-    void olderNodeRejectsRecordThatUsesNewComponent() throws Exception {
+    void oldNodeRejectsRecordThatUsesNewComponent() throws Exception {
         var townWithMayor = new ExtendedTown("Ulm", 9, Optional.of("Ada"), List.of("Main Street"));
         var bytes = NEW_NODE_CODEC.toBytes(new TownList(List.of(townWithMayor)));
 
@@ -324,7 +324,7 @@ class KryoCodecTest {
     }
 
     @Test
-    void nestedNewTypeOrConstantRaisesRequiredVersion() {
+    void requiredVersionAccountsForNestedTypesAndEnumConstants() {
         var codec =
                 KryoCodec.of(
                         List.of(registry -> {
@@ -411,7 +411,7 @@ class KryoCodecTest {
 
     @Test
     void rejectsTruncatedInputTrailingBytesAndUnknownManifest() {
-        var bytes = codec.toBytes(everything());
+        var bytes = codec.toBytes(recordWithAllTypes());
         for (int length = 0; length < bytes.length; length++) {
             var truncated = Arrays.copyOf(bytes, length);
             assertThatThrownBy(() -> codec.fromBytes(truncated, "test.Everything/1"))
@@ -430,7 +430,7 @@ class KryoCodecTest {
     @Test
     void corruptInputThrowsOnlyNotSerializableException() throws Exception {
         var random = new Random(1);
-        var validBytes = codec.toBytes(everything());
+        var validBytes = codec.toBytes(recordWithAllTypes());
         for (int i = 0; i < 5_000; i++) {
             var bytes = validBytes.clone();
             bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
@@ -441,7 +441,7 @@ class KryoCodecTest {
                 assertThat(expected.getMessage()).contains("test.Everything/1");
             }
         }
-        assertThat(codec.fromBytes(validBytes, "test.Everything/1")).isEqualTo(everything());
+        assertThat(codec.fromBytes(validBytes, "test.Everything/1")).isEqualTo(recordWithAllTypes());
     }
 
     @Test
@@ -480,7 +480,7 @@ class KryoCodecTest {
         Callable<Boolean> roundTrips =
                 () -> {
                     for (int i = 0; i < 500; i++) {
-                        assertThat(roundTrip(everything())).isEqualTo(everything());
+                        assertThat(roundTrip(recordWithAllTypes())).isEqualTo(recordWithAllTypes());
                     }
                     return true;
                 };

@@ -15,10 +15,10 @@ import org.junit.jupiter.api.Test;
  */
 class NestedTypeRegistrationTest {
     @Test
-    void nestedTypesOfRegisteredRecordsAreRegistered() {
+    void typesReferencedByRegisteredRecordsAreRegistered() {
         var registered =
                 TypeTable.of(List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes()))
-                        .classes()
+                        .classesById()
                         .values();
         assertThat(
                         registered.stream()

@@ -46,7 +46,7 @@ import org.junit.jupiter.api.Test;
 @Tag("update")
 class ReleaseCompatibilityTest {
     /** The class names in the last release's jars. Do not update them when a class is renamed. */
-    private static final ClassNames RELEASED_NAMES =
+    private static final ClassNames PREVIOUS_RELEASE_NAMES =
             new ClassNames(
                     "dev.belay.persistence.kryo.KryoSerializer",
                     List.of(
@@ -74,13 +74,13 @@ class ReleaseCompatibilityTest {
             KryoCodec.of(List.of(new ModelTypes(), new DecisionTypes(), new MessageTypes()));
     private static final int SAMPLES_PER_TYPE = 300;
 
-    private static Node releasedNode;
+    private static Node previousReleaseNode;
     private static Node currentNode;
 
     /**
      * An extensible record's defaults, and its number of components in the first cluster version.
      */
-    private record ExtensibleRecord(Object defaults, int initialCount) {}
+    private record ExtensibleRecord(Object defaults, int originalComponentCount) {}
 
     private record ClassNames(String serializer, List<String> registrars, List<String> states) {}
 
@@ -136,7 +136,7 @@ class ReleaseCompatibilityTest {
                                 classLoader,
                                 registerMethod.getParameterTypes(),
                                 (_, _, arguments) -> {
-                                    recordRegistration(arguments, registered);
+                                    captureRegistration(arguments, registered);
                                     return null;
                                 });
                 registerMethod.invoke(registrar.getConstructor().newInstance(), registry);
@@ -148,7 +148,7 @@ class ReleaseCompatibilityTest {
          * Records one call to the registry. The kind of call is inferred from its arguments,
          * because method names may differ between builds.
          */
-        private void recordRegistration(Object[] arguments, Map<Object, Class<?>> registered) {
+        private void captureRegistration(Object[] arguments, Map<Object, Class<?>> registered) {
             if (!(arguments[0] instanceof Integer id)) {
                 return;
             }
@@ -179,7 +179,7 @@ class ReleaseCompatibilityTest {
             }
             var layout = RecordLayout.of(value.getClass());
             var values = layout.values(extensible.defaults());
-            System.arraycopy(layout.values(value), 0, values, 0, extensible.initialCount());
+            System.arraycopy(layout.values(value), 0, values, 0, extensible.originalComponentCount());
             return layout.create(values);
         }
 
@@ -203,28 +203,28 @@ class ReleaseCompatibilityTest {
 
     @BeforeAll
     static void start() throws Exception {
-        releasedNode = Node.of(ReleaseClassLoader.forLastRelease(), RELEASED_NAMES);
+        previousReleaseNode = Node.of(ReleaseClassLoader.forPreviousRelease(), PREVIOUS_RELEASE_NAMES);
         currentNode = Node.of(ReleaseCompatibilityTest.class.getClassLoader(), CURRENT_NAMES);
     }
 
     @AfterAll
     static void stop() throws IOException {
-        releasedNode.close();
+        previousReleaseNode.close();
         currentNode.close();
-        ((ReleaseClassLoader) releasedNode.classLoader()).close();
+        ((ReleaseClassLoader) previousReleaseNode.classLoader()).close();
     }
 
     @Test
-    void lastReleaseReadsValuesFromCurrentBuild() throws Exception {
-        assertThat(roundTripFailures(currentNode, releasedNode))
+    void previousReleaseReadsValuesFromCurrentBuild() throws Exception {
+        assertThat(roundTripFailures(currentNode, previousReleaseNode))
                 .as(
                         "declare new types and components in a KryoTypes with since(…) or extensible(…)")
                 .isEmpty();
     }
 
     @Test
-    void currentBuildReadsValuesFromLastRelease() throws Exception {
-        assertThat(roundTripFailures(releasedNode, currentNode)).isEmpty();
+    void currentBuildReadsValuesFromPreviousRelease() throws Exception {
+        assertThat(roundTripFailures(previousReleaseNode, currentNode)).isEmpty();
     }
 
     /**
@@ -253,7 +253,7 @@ class ReleaseCompatibilityTest {
                             .ifPresent(error -> failures.putIfAbsent(manifest, error));
                 }
             }
-            if (sentCount == 0 && !isNewSinceLastRelease(registration.getValue())) {
+            if (sentCount == 0 && !isNewSincePreviousRelease(registration.getValue())) {
                 failures.put(
                         manifest, "no sample is writable in a format that the other node supports");
             }
@@ -269,12 +269,12 @@ class ReleaseCompatibilityTest {
      * Returns whether the last release lacks the type. Types are matched by class ID or manifest,
      * because a class may have been renamed or moved.
      */
-    private static boolean isNewSinceLastRelease(Class<?> type)
+    private static boolean isNewSincePreviousRelease(Class<?> type)
             throws ReflectiveOperationException {
-        var releasedTypes = releasedNode.registeredTypes();
+        var previousTypes = previousReleaseNode.registeredTypes();
         return currentNode.registeredTypes().entrySet().stream()
                 .filter(entry -> entry.getValue().equals(type))
-                .noneMatch(entry -> releasedTypes.containsKey(entry.getKey()));
+                .noneMatch(entry -> previousTypes.containsKey(entry.getKey()));
     }
 
     /**

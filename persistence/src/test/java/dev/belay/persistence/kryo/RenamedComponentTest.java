@@ -27,14 +27,14 @@ class RenamedComponentTest {
         return KryoCodec.of(List.of(registry -> registry.message(1000, "test.Message", type)));
     }
 
-    private static Object send(Object message, Class<?> receivedAs) throws IOException {
+    private static Object encodeAndDecodeAs(Object message, Class<?> receivedAs) throws IOException {
         var bytes = codec(message.getClass()).toBytes(message);
         return codec(receivedAs).fromBytes(bytes, "test.Message");
     }
 
     @Test
     void renameWithoutWireNameSwapsValues() throws IOException {
-        assertThat(send(new BeforeRename("alpha", "bravo"), RenamedWithoutWireName.class))
+        assertThat(encodeAndDecodeAs(new BeforeRename("alpha", "bravo"), RenamedWithoutWireName.class))
                 .isEqualTo(new RenamedWithoutWireName("bravo", "alpha"));
     }
 
@@ -43,8 +43,8 @@ class RenamedComponentTest {
         var original = new BeforeRename("alpha", "bravo");
         var renamed = new RenamedWithWireName("alpha", "bravo");
 
-        assertThat(send(original, RenamedWithWireName.class)).isEqualTo(renamed);
-        assertThat(send(renamed, BeforeRename.class)).isEqualTo(original);
+        assertThat(encodeAndDecodeAs(original, RenamedWithWireName.class)).isEqualTo(renamed);
+        assertThat(encodeAndDecodeAs(renamed, BeforeRename.class)).isEqualTo(original);
     }
 
     @Test

@@ -14,7 +14,7 @@ import dev.belay.decision.SyncStage;
 import dev.belay.decision.access.AccessEvent;
 import dev.belay.decision.access.Accounts;
 import dev.belay.decision.access.Permissions;
-import dev.belay.decision.access.RequestAudited;
+import dev.belay.decision.access.AuditRecord;
 import dev.belay.decision.access.RevokedSessions;
 import dev.belay.decision.access.RevokedSessions.SessionRevoked;
 import dev.belay.decision.access.Role;
@@ -48,7 +48,7 @@ import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.Incarnation;
 import dev.belay.model.LeaseTerms;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.StoredBackup;
 import dev.belay.model.VmName;
@@ -89,8 +89,8 @@ class StoredTypesTest {
     private static final VmName WEB = new VmName("web");
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
-    private static final RunRight PRIMARY_RUN_RIGHT =
-            new RunRight(WEB, new Epoch(7), ALPHA, new Incarnation(3));
+    private static final ReplicaId PRIMARY_REPLICA_ID =
+            new ReplicaId(WEB, new Epoch(7), ALPHA, new Incarnation(3));
     private static final VmSpec FORMAT_1_SPEC =
             VmSpec.of(WEB, 2048)
                     .withCpus(2)
@@ -152,8 +152,8 @@ class StoredTypesTest {
                     List.of(new Failover.Step(TIMESTAMP, "bravo", "QEMU started", 120)));
     private static final List<PlacementRefusal> PLACEMENT_REFUSALS =
             List.of(new PlacementRefusal(BRAVO, "it is full", true));
-    private static final RunRight SECONDARY_RUN_RIGHT =
-            new RunRight(WEB, new Epoch(8), BRAVO, new Incarnation(5));
+    private static final ReplicaId SECONDARY_REPLICA_ID =
+            new ReplicaId(WEB, new Epoch(8), BRAVO, new Incarnation(5));
     private static final Vm FORMAT_1_VM =
             new Vm(
                     new Vm.Intent(FORMAT_1_SPEC, DesiredState.RUNNING, false, Optional.empty()),
@@ -161,9 +161,9 @@ class StoredTypesTest {
                     new Vm.FailureHistory(1, 2, Optional.of(FAILOVER), List.of(FAILOVER)),
                     new Vm.DiskState(Set.of(BRAVO, ALPHA), new DiskHistory(new Epoch(3), false)),
                     new Vm.PeerState(
-                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS),
-                            Optional.of(SECONDARY_RUN_RIGHT),
-                            List.of(PRIMARY_RUN_RIGHT)),
+                            new Vm.PairingAttempts(2, PLACEMENT_REFUSALS),
+                            Optional.of(SECONDARY_REPLICA_ID),
+                            List.of(PRIMARY_REPLICA_ID)),
                     Optional.empty());
 
     private static final OrphanedDisks ORPHANED_DISKS =
@@ -191,9 +191,9 @@ class StoredTypesTest {
                                             new DiskHistory.Inheritance(
                                                     new VmName("shop"), ORPHANED_DISKS.epochs())))),
                     new Vm.PeerState(
-                            new Vm.SecondarySearch(2, PLACEMENT_REFUSALS),
-                            Optional.of(SECONDARY_RUN_RIGHT),
-                            List.of(PRIMARY_RUN_RIGHT)),
+                            new Vm.PairingAttempts(2, PLACEMENT_REFUSALS),
+                            Optional.of(SECONDARY_REPLICA_ID),
+                            List.of(PRIMARY_REPLICA_ID)),
                     Optional.of(new Vm.Problem(TIMESTAMP, "its guest resets itself")));
 
     /** A VM with a distinct value in every component. */
@@ -256,12 +256,12 @@ class StoredTypesTest {
      * can be rolled back.
      */
     @Test
-    void typesContainingVmAreWrittenInFormatOfSecondRelease() throws IOException {
+    void writesVmTypesInFormatOfSecondRelease() throws IOException {
         var codec = KryoCodec.of(TYPES);
         var checkedManifests = new ArrayList<String>();
         for (var sample : samples().entrySet()) {
             var manifest = sample.getKey();
-            if (codec.isUpcast(manifest) && codec.manifest(sample.getValue()).equals(manifest)) {
+            if (codec.isLegacyManifest(manifest) && codec.manifest(sample.getValue()).equals(manifest)) {
                 var file = GOLDEN_DIRECTORY.resolve(manifest.replace('/', '-') + ".bin");
                 assertThat(codec.toBytes(sample.getValue()))
                         .as(manifest)
@@ -294,7 +294,7 @@ class StoredTypesTest {
     @Test
     void enumConstantsKeepTheirNames() throws IOException {
         var constants =
-                TypeTable.of(TYPES).classes().entrySet().stream()
+                TypeTable.of(TYPES).classesById().entrySet().stream()
                         .filter(entry -> entry.getValue().isEnum())
                         .flatMap(entry ->
                                 Arrays.stream(entry.getValue().getEnumConstants())
@@ -324,7 +324,7 @@ class StoredTypesTest {
                         "server.MemoryReleased/1", new ServerEvent.MemoryReleased(TIMESTAMP, WEB)),
                 Map.entry(
                         "server.ServerFenced/1",
-                        new ServerEvent.ServerFenced(
+                        new ServerEvent.FencingBegan(
                                 TIMESTAMP, ALPHA, new Incarnation(3), EVIDENCE)),
                 Map.entry(
                         "server.ServerDoubted/1",
@@ -453,7 +453,7 @@ class StoredTypesTest {
         var credential = new Accounts.Credential("desk", new SecretHash("ab12"), TIMESTAMP);
         return Map.of(
                 "access.Asked/1",
-                new RequestAudited(TIMESTAMP, "ada", "192.0.2.7", "login desk", "Stop"),
+                new AuditRecord(TIMESTAMP, "ada", "192.0.2.7", "login desk", "Stop"),
                 "access.UserAdded/1",
                 new AccessEvent.UserAdded(TIMESTAMP, "ada", permissions, credential),
                 "access.PasswordSet/1",
@@ -562,7 +562,7 @@ class StoredTypesTest {
     }
 
     private static Map<String, Object> drillSamples() {
-        var schedule = Optional.of(new DrillPlan.TimeOfDay(3, 30, "Europe/Berlin", false));
+        var schedule = Optional.of(new DrillPlan.Schedule(3, 30, "Europe/Berlin", false));
         return Map.of(
                 "cluster.DrillsPlanned/1",
                 new DrillPlanEvent.DrillsPlanned(TIMESTAMP, schedule),
@@ -610,15 +610,15 @@ class StoredTypesTest {
     private static Map<String, Object> clusterSamples() {
         return Map.of(
                 "cluster.ClusterDisarmed/1",
-                new ClusterEvent.ClusterDisarmed(TIMESTAMP, 3, DISARM_PERIOD),
+                new ClusterEvent.FailoverDisarmed(TIMESTAMP, 3, DISARM_PERIOD),
                 "cluster.ClusterArmed/1",
-                new ClusterEvent.ClusterArmed(TIMESTAMP, "its time is over"),
+                new ClusterEvent.FailoverArmed(TIMESTAMP, "its time is over"),
                 "cluster.LeaseTermsSet/1",
                 new ClusterEvent.LeaseTermsSet(TIMESTAMP, LEASE_TERMS),
                 "cluster.state.Armed/2",
-                new ClusterState.Armed(3, Optional.of(LEASE_TERMS)),
+                new ClusterState.FailoverEnabled(3, Optional.of(LEASE_TERMS)),
                 "cluster.state.Disarmed/2",
-                new ClusterState.Disarmed(3, DISARM_PERIOD, Optional.of(LEASE_TERMS)));
+                new ClusterState.FailoverDisabled(3, DISARM_PERIOD, Optional.of(LEASE_TERMS)));
     }
 
     private static Map<String, Object> vmEventSamples() {
@@ -645,12 +645,12 @@ class StoredTypesTest {
                         "vm.DiskJobBegan/1",
                         new VmEvent.DiskJobBegan(
                                 TIMESTAMP,
-                                new DiskJob(DiskJob.Kind.BACKUP, PRIMARY_RUN_RIGHT, TIMESTAMP))),
+                                new DiskJob(DiskJob.Kind.BACKUP, PRIMARY_REPLICA_ID, TIMESTAMP))),
                 Map.entry(
                         "vm.DiskJobEnded/1",
                         new VmEvent.DiskJobEnded(
                                 TIMESTAMP,
-                                new DiskJob(DiskJob.Kind.SNAPSHOT, PRIMARY_RUN_RIGHT, TIMESTAMP))),
+                                new DiskJob(DiskJob.Kind.SNAPSHOT, PRIMARY_REPLICA_ID, TIMESTAMP))),
                 Map.entry("vm.DiskGrowthEnded/1", new VmEvent.DiskGrowthEnded(TIMESTAMP)),
                 Map.entry(
                         "vm.MoveAsked/1",
@@ -663,45 +663,45 @@ class StoredTypesTest {
                         new VmEvent.NoServerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
                 Map.entry(
                         "vm.RightGranted/1",
-                        new VmEvent.RunRightGranted(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                        new VmEvent.StartGranted(TIMESTAMP, PRIMARY_REPLICA_ID)),
                 Map.entry(
                         "vm.VmStarted/1",
-                        new VmEvent.VmStarted(TIMESTAMP, PRIMARY_RUN_RIGHT, "pid 4711")),
+                        new VmEvent.VmStarted(TIMESTAMP, PRIMARY_REPLICA_ID, "pid 4711")),
                 Map.entry(
                         "vm.StopBegan/1",
                         new VmEvent.StopBegan(
-                                TIMESTAMP, PRIMARY_RUN_RIGHT, true, false, "as desired")),
+                                TIMESTAMP, PRIMARY_REPLICA_ID, true, false, "as desired")),
                 Map.entry(
                         "vm.ReplicaEnded/1",
-                        new VmEvent.ReplicaEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "signal 9", true)),
+                        new VmEvent.ReplicaEnded(TIMESTAMP, PRIMARY_REPLICA_ID, "signal 9", true)),
                 Map.entry(
                         "vm.StartFailed/1",
-                        new VmEvent.StartFailed(TIMESTAMP, PRIMARY_RUN_RIGHT, "no image", true)),
+                        new VmEvent.StartFailed(TIMESTAMP, PRIMARY_REPLICA_ID, "no image", true)),
                 Map.entry(
                         "vm.GuestSwitchedOff/1",
-                        new VmEvent.GuestPoweredOff(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                        new VmEvent.GuestPoweredOff(TIMESTAMP, PRIMARY_REPLICA_ID)),
                 Map.entry(
                         "vm.TroubleBegan/1",
                         new VmEvent.ProblemBegan(
-                                TIMESTAMP, PRIMARY_RUN_RIGHT, "its disk 'data' has no room")),
+                                TIMESTAMP, PRIMARY_REPLICA_ID, "its disk 'data' has no room")),
                 Map.entry(
                         "vm.TroubleEnded/1",
-                        new VmEvent.ProblemEnded(TIMESTAMP, PRIMARY_RUN_RIGHT)),
+                        new VmEvent.ProblemEnded(TIMESTAMP, PRIMARY_REPLICA_ID)),
                 Map.entry(
                         "vm.BackOffBegan/1",
                         new VmEvent.BackOffBegan(
-                                TIMESTAMP, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
+                                TIMESTAMP, PRIMARY_REPLICA_ID, Duration.ofSeconds(2))),
                 Map.entry("vm.VmSettled/1", new VmEvent.VmStabilized(TIMESTAMP, new Epoch(7))),
                 Map.entry(
                         "vm.FailoverBegan/1",
                         new VmEvent.FailoverBegan(
-                                TIMESTAMP, 2, "alpha is lost", PRIMARY_RUN_RIGHT, true)),
+                                TIMESTAMP, 2, "alpha is lost", PRIMARY_REPLICA_ID, true)),
                 Map.entry(
                         "vm.FailoverAdvanced/1",
                         new VmEvent.FailoverAdvanced(TIMESTAMP, FAILOVER.steps())),
                 Map.entry(
                         "vm.LossProved/1",
-                        new VmEvent.LossProved(TIMESTAMP, PRIMARY_RUN_RIGHT, FENCING_PROOF)),
+                        new VmEvent.LossProved(TIMESTAMP, PRIMARY_REPLICA_ID, FENCING_PROOF)),
                 Map.entry("vm.FailoverEnded/1", new VmEvent.FailoverEnded(TIMESTAMP, FAILOVER)),
                 Map.entry("vm.VmStopped/1", new VmEvent.VmStopped(TIMESTAMP)),
                 Map.entry("vm.SpecChanged/1", new VmEvent.SpecChanged(TIMESTAMP, FORMAT_2_SPEC)),
@@ -734,58 +734,58 @@ class StoredTypesTest {
                         new VmEvent.NoPeerFound(TIMESTAMP, PLACEMENT_REFUSALS)),
                 Map.entry(
                         "vm.PairGranted/1",
-                        new VmEvent.PairGranted(TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                        new VmEvent.PairGranted(TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),
                 Map.entry(
                         "vm.RaiseProgressed/1",
                         new VmEvent.SyncProgressed(
-                                TIMESTAMP, SECONDARY_RUN_RIGHT, SyncStage.DISKS, 30)),
+                                TIMESTAMP, SECONDARY_REPLICA_ID, SyncStage.DISKS, 30)),
                 Map.entry(
                         "vm.LockstepReached/1",
                         new VmEvent.LockstepReached(
-                                TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                                TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),
                 Map.entry(
                         "vm.PairEnded/1",
                         new VmEvent.PairAborted(
                                 TIMESTAMP,
-                                PRIMARY_RUN_RIGHT,
-                                SECONDARY_RUN_RIGHT,
+                                PRIMARY_REPLICA_ID,
+                                SECONDARY_REPLICA_ID,
                                 "its QEMU ended",
                                 true)),
                 Map.entry(
                         "vm.SoloGranted/1",
                         new VmEvent.SoloGranted(
                                 TIMESTAMP,
-                                SECONDARY_RUN_RIGHT,
-                                PRIMARY_RUN_RIGHT,
+                                SECONDARY_REPLICA_ID,
+                                PRIMARY_REPLICA_ID,
                                 "alpha is lost")),
                 Map.entry(
                         "vm.SoloReached/1",
-                        new VmEvent.SoloReached(TIMESTAMP, SECONDARY_RUN_RIGHT)),
+                        new VmEvent.SoloReached(TIMESTAMP, SECONDARY_REPLICA_ID)),
                 Map.entry(
                         "vm.PairLost/1",
                         new VmEvent.PairLost(
                                 TIMESTAMP,
-                                PRIMARY_RUN_RIGHT,
-                                SECONDARY_RUN_RIGHT,
+                                PRIMARY_REPLICA_ID,
+                                SECONDARY_REPLICA_ID,
                                 "both are lost")),
                 Map.entry(
                         "vm.MirrorReached/1",
                         new VmEvent.MirrorReached(
-                                TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                                TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),
                 Map.entry(
                         "vm.MirrorEnded/1",
                         new VmEvent.MirrorEnded(
-                                TIMESTAMP, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, "signal 9")),
+                                TIMESTAMP, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, "signal 9")),
                 Map.entry(
                         "vm.OwnDiskLeft/1",
                         new VmEvent.LocalDisksOutdated(
                                 TIMESTAMP,
-                                PRIMARY_RUN_RIGHT,
-                                SECONDARY_RUN_RIGHT,
+                                PRIMARY_REPLICA_ID,
+                                SECONDARY_REPLICA_ID,
                                 "disk root failed: EIO")),
                 Map.entry(
                         "vm.LoserEnded/1",
-                        new VmEvent.LoserEnded(TIMESTAMP, PRIMARY_RUN_RIGHT, "killed")));
+                        new VmEvent.LoserEnded(TIMESTAMP, PRIMARY_REPLICA_ID, "killed")));
     }
 
     private static Map<String, Object> vmStateSamples() {
@@ -794,9 +794,9 @@ class StoredTypesTest {
         var absent = new VmState.Absent(new Epoch(7), List.of(ORPHANED_DISKS));
         samples.put("vm.state.Absent/2", absent);
         samples.put("vm.state.Absent/3", absent);
-        samples.putAll(statesOf(FORMAT_1_VM, 4));
-        samples.putAll(statesOf(FORMAT_2_VM, 5));
-        samples.putAll(statesOf(FULLY_POPULATED_VM, 6));
+        samples.putAll(vmStatesOf(FORMAT_1_VM, 4));
+        samples.putAll(vmStatesOf(FORMAT_2_VM, 5));
+        samples.putAll(vmStatesOf(FULLY_POPULATED_VM, 6));
         return samples;
     }
 
@@ -807,7 +807,7 @@ class StoredTypesTest {
      *     GoingSolo}. These states were added later, so their version is one lower than that of the
      *     other states.
      */
-    private static Map<String, Object> statesOf(Vm vm, int pairStateVersion) {
+    private static Map<String, Object> vmStatesOf(Vm vm, int pairStateVersion) {
         int version = pairStateVersion + 1;
         return Map.ofEntries(
                 Map.entry("vm.state.Stopped/" + version, new VmState.Stopped(vm)),
@@ -818,35 +818,35 @@ class StoredTypesTest {
                         new VmState.Placing(vm, BRAVO, PLACEMENT_REFUSALS)),
                 Map.entry(
                         "vm.state.Starting/" + version,
-                        new VmState.Starting(vm, PRIMARY_RUN_RIGHT)),
+                        new VmState.Starting(vm, PRIMARY_REPLICA_ID)),
                 Map.entry(
-                        "vm.state.Running/" + version, new VmState.Running(vm, PRIMARY_RUN_RIGHT)),
+                        "vm.state.Running/" + version, new VmState.Running(vm, PRIMARY_REPLICA_ID)),
                 Map.entry(
                         "vm.state.Stopping/" + version,
-                        new VmState.Stopping(vm, PRIMARY_RUN_RIGHT, true, false)),
+                        new VmState.Stopping(vm, PRIMARY_REPLICA_ID, true, false)),
                 Map.entry(
                         "vm.state.FailingOver/" + version,
-                        new VmState.FailingOver(vm, PRIMARY_RUN_RIGHT)),
+                        new VmState.FailingOver(vm, PRIMARY_REPLICA_ID)),
                 Map.entry(
                         "vm.state.BackingOff/" + version,
-                        new VmState.BackingOff(vm, PRIMARY_RUN_RIGHT, Duration.ofSeconds(2))),
+                        new VmState.BackingOff(vm, PRIMARY_REPLICA_ID, Duration.ofSeconds(2))),
                 Map.entry(
                         "vm.state.Pairing/" + version,
                         new VmState.Pairing(
                                 vm,
-                                PRIMARY_RUN_RIGHT,
+                                PRIMARY_REPLICA_ID,
                                 BRAVO,
                                 PLACEMENT_REFUSALS,
                                 SyncStage.MIRROR)),
                 Map.entry(
                         "vm.state.Raising/" + pairStateVersion,
                         new VmState.Syncing(
-                                vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT, SyncStage.MEMORY, 40)),
+                                vm, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID, SyncStage.MEMORY, 40)),
                 Map.entry(
                         "vm.state.Lockstep/" + pairStateVersion,
-                        new VmState.Lockstep(vm, PRIMARY_RUN_RIGHT, SECONDARY_RUN_RIGHT)),
+                        new VmState.Lockstep(vm, PRIMARY_REPLICA_ID, SECONDARY_REPLICA_ID)),
                 Map.entry(
                         "vm.state.GoingSolo/" + pairStateVersion,
-                        new VmState.GoingSolo(vm, SECONDARY_RUN_RIGHT, PRIMARY_RUN_RIGHT)));
+                        new VmState.GoingSolo(vm, SECONDARY_REPLICA_ID, PRIMARY_REPLICA_ID)));
     }
 }

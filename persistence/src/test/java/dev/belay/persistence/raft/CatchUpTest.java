@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -25,40 +25,40 @@ class CatchUpTest {
 
     @TempDir Path directory;
 
-    private TestVoters start() {
+    private TestVoters startVoters() {
         return TestVoters.start(
                 directory, 3, settings -> settings.withSnapshotThreshold(SNAPSHOT_THRESHOLD));
     }
 
-    private static void write(RaftJournal journal, long from, long to) {
-        LongStream.rangeClosed(from, to)
+    private static void appendEvents(RaftJournal journal, long firstSequenceNr, long lastSequenceNr) {
+        LongStream.rangeClosed(firstSequenceNr, lastSequenceNr)
                 .forEach(i ->
-                        assertThat(get(journal.append(event("vm|a", i, "e" + i))))
+                        assertThat(awaitResult(journal.append(appendCommand("vm|a", i, "e" + i))))
                                 .isEqualTo(new JournalReply.Done()));
     }
 
     private static void assertHistory(RaftJournal journal, long lastOffset) {
         await().atMost(TestVoters.TIMEOUT).until(() -> journal.newestOffset() == lastOffset);
-        var entries = get(journal.history(new Query.History(1, 1000, 1 << 27)));
+        var entries = awaitResult(journal.history(new Query.History(1, 1000, 1 << 27)));
         assertThat(entries)
                 .extracting(HistoryEntry::offset)
                 .containsExactlyElementsOf(LongStream.rangeClosed(1, lastOffset).boxed().toList());
     }
 
-    private Path storeFile(String name) {
-        return directory.resolve(name).resolve("store").resolve("journal.mv");
+    private Path storeFile(String voter) {
+        return directory.resolve(voter).resolve("store").resolve("journal.mv");
     }
 
-    private long snapshotCount(String name) {
-        try (var files = Files.walk(directory.resolve(name).resolve("raft"))) {
+    private long snapshotCount(String voter) {
+        try (var files = Files.walk(directory.resolve(voter).resolve("raft"))) {
             return files.filter(file -> file.toString().matches(".*/snapshot\\.\\d+_\\d+")).count();
         } catch (IOException | java.io.UncheckedIOException e) {
             return 0;
         }
     }
 
-    private long firstLogIndex(String name) throws IOException {
-        try (var files = Files.walk(directory.resolve(name).resolve("raft"))) {
+    private long firstLogIndex(String voter) throws IOException {
+        try (var files = Files.walk(directory.resolve(voter).resolve("raft"))) {
             return files.map(file -> String.valueOf(file.getFileName()))
                     .filter(file -> file.startsWith("log_"))
                     .map(file -> file.replaceFirst("log_(inprogress_)?", ""))
@@ -73,20 +73,20 @@ class CatchUpTest {
 
     @Test
     void laggingVoterInstallsSnapshotAndHasFullHistory() throws IOException {
-        try (var voters = start()) {
+        try (var voters = startVoters()) {
             voters.awaitLeader();
-            write(voters.journal("a"), 1, 5);
-            voters.stop("c");
+            appendEvents(voters.journal("a"), 1, 5);
+            voters.stopVoter("c");
             // Ratis purges only whole 8 MiB log segments, so large events are needed to trigger a
             // purge.
             var largePayload = new byte[250_000];
             for (long i = 6; i <= 50; i++) {
-                assertThat(get(voters.journal("a").append(event("vm|a", i, largePayload))))
+                assertThat(awaitResult(voters.journal("a").append(appendCommand("vm|a", i, largePayload))))
                         .isEqualTo(new JournalReply.Done());
             }
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> {
-                        write(
+                        appendEvents(
                                 voters.journal("a"),
                                 highestSequenceNr(voters) + 1,
                                 highestSequenceNr(voters) + 1);
@@ -94,44 +94,44 @@ class CatchUpTest {
                     });
             long eventCount = highestSequenceNr(voters);
 
-            var restartedVoter = voters.start("c");
+            var restartedVoter = voters.startVoter("c");
 
             assertHistory(restartedVoter, eventCount);
             assertThat(firstLogIndex("c"))
                     .as("first log index after installing a snapshot")
                     .isPositive();
             // Voter c is fully functional again, and forms a majority with b.
-            voters.stop("a");
-            write(restartedVoter, eventCount + 1, eventCount + 5);
+            voters.stopVoter("a");
+            appendEvents(restartedVoter, eventCount + 1, eventCount + 5);
             assertHistory(restartedVoter, eventCount + 5);
             assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
     private static long highestSequenceNr(TestVoters voters) {
-        return get(voters.journal("a").highestSequenceNr("vm|a"));
+        return awaitResult(voters.journal("a").highestSequenceNr("vm|a"));
     }
 
     @Test
     void rebuildsDamagedOrMissingStore() throws IOException {
-        try (var voters = start()) {
+        try (var voters = startVoters()) {
             voters.awaitLeader();
-            write(voters.journal("a"), 1, 70);
+            appendEvents(voters.journal("a"), 1, 70);
             await().atMost(TestVoters.TIMEOUT)
-                    .until(() -> voters.names().stream().allMatch(name -> snapshotCount(name) > 0));
+                    .until(() -> voters.names().stream().allMatch(voter -> snapshotCount(voter) > 0));
             voters.stopAll();
             Files.delete(storeFile("a"));
             Files.write(storeFile("b"), new byte[100], StandardOpenOption.TRUNCATE_EXISTING);
             // Simulate a power failure on c while the store was open.
             Files.writeString(storeFile("c").resolveSibling("opened-at-boot"), "another boot");
-            voters.names().forEach(voters::start);
+            voters.names().forEach(voters::startVoter);
 
-            for (var name : voters.names()) {
-                assertHistory(voters.journal(name), 70);
+            for (var voter : voters.names()) {
+                assertHistory(voters.journal(voter), 70);
             }
             assertThat(storeFile("b").resolveSibling("journal.mv.damaged")).exists();
             assertThat(storeFile("c").resolveSibling("journal.mv.damaged")).exists();
-            write(voters.journal("a"), 71, 75);
+            appendEvents(voters.journal("a"), 71, 75);
             assertHistory(voters.journal("b"), 75);
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -139,11 +139,11 @@ class CatchUpTest {
 
     @Test
     void nonVoterReadsAndWritesThroughVoters() throws IOException {
-        try (var voters = start();
+        try (var voters = startVoters();
                 var nonVoter =
                         RaftJournal.start(voters.settings("outside"), voters.fatalErrors::add)) {
             voters.awaitLeader();
-            write(nonVoter, 1, 3);
+            appendEvents(nonVoter, 1, 3);
             assertHistory(nonVoter, 3);
             assertThat(nonVoter.leader()).isPresent();
             assertThat(nonVoter.isLeader()).isFalse();

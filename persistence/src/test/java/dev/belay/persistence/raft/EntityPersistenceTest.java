@@ -39,7 +39,7 @@ class EntityPersistenceTest {
     private static JournalActorSystem nodeA;
     private static JournalActorSystem nodeB;
 
-    private final String id = "vm|" + UUID.randomUUID();
+    private final String persistenceId = "vm|" + UUID.randomUUID();
 
     @BeforeAll
     static void start(@TempDir Path directory) {
@@ -60,8 +60,8 @@ class EntityPersistenceTest {
 
     /** Counts its events, and takes snapshots of the count. */
     private static final class Counter extends EventSourcedBehavior<Persist, Sample, Long> {
-        Counter(String id) {
-            super(PersistenceId.ofUniqueId(id));
+        Counter(String persistenceId) {
+            super(PersistenceId.ofUniqueId(persistenceId));
         }
 
         @Override
@@ -71,10 +71,10 @@ class EntityPersistenceTest {
 
         @Override
         public CommandHandler<Persist, Sample, Long> commandHandler() {
-            return (_, store) ->
+            return (_, command) ->
                     Effect()
-                            .persist(store.event())
-                            .thenRun(() -> store.replyTo().tell(Done.done()));
+                            .persist(command.event())
+                            .thenRun(() -> command.replyTo().tell(Done.done()));
         }
 
         @Override
@@ -89,7 +89,7 @@ class EntityPersistenceTest {
     }
 
     private ActorRef<Persist> spawn(JournalActorSystem node) {
-        Behavior<Persist> counter = Behaviors.setup(_ -> new Counter(id));
+        Behavior<Persist> counter = Behaviors.setup(_ -> new Counter(persistenceId));
         return Adapter.spawnAnonymous(node.system, counter);
     }
 
@@ -97,7 +97,7 @@ class EntityPersistenceTest {
         return TestProbe.create(Adapter.toTyped(node.system));
     }
 
-    private static void store(JournalActorSystem node, ActorRef<Persist> entity, Sample event) {
+    private static void persist(JournalActorSystem node, ActorRef<Persist> entity, Sample event) {
         var probe = probe(node);
         entity.tell(new Persist(event, probe.ref()));
         probe.expectMessage(TIMEOUT, Done.done());
@@ -106,23 +106,23 @@ class EntityPersistenceTest {
     @Test
     void staleWriterFailsAndStops() {
         var entityOnA = spawn(nodeA);
-        store(nodeA, entityOnA, new TextEvent("one"));
+        persist(nodeA, entityOnA, new TextEvent("one"));
         var entityOnB = spawn(nodeB);
-        store(nodeB, entityOnB, new TextEvent("two"));
+        persist(nodeB, entityOnB, new TextEvent("two"));
 
         // The entity on node A has seen only the first event.
         var probe = probe(nodeA);
         entityOnA.tell(new Persist(new TextEvent("late"), probe.ref()));
         probe.expectTerminated(entityOnA, TIMEOUT);
 
-        store(nodeB, entityOnB, new TextEvent("three"));
+        persist(nodeB, entityOnB, new TextEvent("three"));
         assertThat(storedTexts()).containsExactly("one", "two", "three");
     }
 
     @Test
     void rejectsEventWhenGuardFails() {
         var entity = spawn(nodeA);
-        store(nodeA, entity, new TextEvent("one"));
+        persist(nodeA, entity, new TextEvent("one"));
         var probe = probe(nodeA);
         var guardedEvent = new GuardedSample(new ServerName("ghost"), new Incarnation(1));
         entity.tell(new Persist(guardedEvent, probe.ref()));
@@ -143,39 +143,39 @@ class EntityPersistenceTest {
     void recoversEventsAndSnapshotsOnAnotherNode() {
         var entityOnA = spawn(nodeA);
         for (int i = 1; i <= 12; i++) {
-            store(nodeA, entityOnA, new TextEvent("w" + i));
+            persist(nodeA, entityOnA, new TextEvent("w" + i));
         }
         var entityOnB = spawn(nodeB);
-        store(nodeB, entityOnB, new TextEvent("w13"));
+        persist(nodeB, entityOnB, new TextEvent("w13"));
         assertThat(storedTexts()).hasSize(13).endsWith("w13");
     }
 
     @Test
     void feedReportsNewEventsInOrder() {
         var feed = JournalExtension.get(Adapter.toTyped(nodeB.system)).feed();
-        var calls = new AtomicInteger();
-        var unsubscribe = feed.onAppend(calls::incrementAndGet);
+        var appendCount = new AtomicInteger();
+        var unsubscribe = feed.addAppendListener(appendCount::incrementAndGet);
         long initialOffset = feed.newestOffset();
         var entity = spawn(nodeA);
-        store(nodeA, entity, new TextEvent("x"));
-        store(nodeA, entity, new TextEvent("y"));
+        persist(nodeA, entity, new TextEvent("x"));
+        persist(nodeA, entity, new TextEvent("y"));
 
         await().atMost(TIMEOUT).until(() -> feed.newestOffset() >= initialOffset + 2);
-        await().atMost(TIMEOUT).until(() -> calls.get() > 0);
+        await().atMost(TIMEOUT).until(() -> appendCount.get() > 0);
         assertThat(storedTexts()).containsExactly("x", "y");
         assertThat(entries(feed)).extracting(JournalFeed.Entry::sequenceNr).containsExactly(1L, 2L);
         unsubscribe.run();
     }
 
     private List<JournalFeed.Entry> entries(JournalFeed feed) {
-        return TestVoters.get(feed.read(1, 10_000)).stream()
-                .filter(entry -> entry.persistenceId().equals(id))
+        return TestVoters.awaitResult(feed.read(1, 10_000)).stream()
+                .filter(entry -> entry.persistenceId().equals(persistenceId))
                 .toList();
     }
 
     /** Returns the entity's events from node B's copy, once that copy has caught up. */
     private List<String> storedTexts() {
-        long highestSequenceNr = TestVoters.get(voters.journal("b").highestSequenceNr(id));
+        long highestSequenceNr = TestVoters.awaitResult(voters.journal("b").highestSequenceNr(persistenceId));
         var feed = JournalExtension.get(Adapter.toTyped(nodeB.system)).feed();
         await().atMost(TIMEOUT)
                 .until(() -> {

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -52,10 +52,10 @@ class FullDiskTest {
     @Test
     void voterWithFullDiskExitsWhileOthersContinue() throws Exception {
         try (var voters = createVoters()) {
-            voters.start("a");
-            voters.start("b");
-            mount(voters, "c");
-            startProcess(voters, "c");
+            voters.startVoter("a");
+            voters.startVoter("b");
+            mountSmallDisk(voters, "c");
+            startVoterInOwnProcess(voters, "c");
             writeWithRetry(voters.journal("a"));
             awaitCaughtUp(voters, "c");
 
@@ -63,7 +63,7 @@ class FullDiskTest {
             awaitDiskFullExit("c", () -> writeWithRetry(voters.journal("a")));
 
             writeWithRetry(voters.journal("b"));
-            startProcess(voters, "c");
+            startVoterInOwnProcess(voters, "c");
             await().atMost(TIMEOUT).until(() -> lastOutput("c", "problem").contains("is full"));
             writeWithRetry(voters.journal("a"));
             assertThat(lastOutput("c", "status")).startsWith("0 ");
@@ -77,10 +77,10 @@ class FullDiskTest {
     @Test
     void keepsAcknowledgedWritesAndRecoversWhenTwoDisksFillUp() throws Exception {
         try (var voters = createVoters()) {
-            voters.start("a");
+            voters.startVoter("a");
             for (var name : List.of("b", "c")) {
-                mount(voters, name);
-                startProcess(voters, name);
+                mountSmallDisk(voters, name);
+                startVoterInOwnProcess(voters, name);
             }
             var acknowledged = new ArrayList<>(List.of(writeWithRetry(voters.journal("a"))));
             awaitCaughtUp(voters, "b");
@@ -92,15 +92,15 @@ class FullDiskTest {
                 awaitDiskFullExit(name, () -> tryToWrite(voters.journal("a"), acknowledged));
             }
             assertThatThrownBy(
-                            () -> get(voters.journal("a").append(event("vm|b", 1, LARGE_PAYLOAD))))
+                            () -> awaitResult(voters.journal("a").append(appendCommand("vm|b", 1, LARGE_PAYLOAD))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class)
                     .hasMessageContaining("No quorum");
             for (var name : List.of("b", "c")) {
-                startProcess(voters, name);
+                startVoterInOwnProcess(voters, name);
                 await().atMost(TIMEOUT)
                         .until(() -> lastOutput(name, "problem").contains("is full"));
             }
-            assertThatThrownBy(() -> get(voters.journal("a").highestSequenceNr("vm|a")))
+            assertThatThrownBy(() -> awaitResult(voters.journal("a").highestSequenceNr("vm|a")))
                     .isInstanceOf(JournalException.Unavailable.class);
 
             freeUpSpace(voters, "b");
@@ -128,8 +128,8 @@ class FullDiskTest {
 
     /** Appends one event and returns its sequence number. */
     private static long write(RaftJournal journal) {
-        long sequenceNr = get(journal.highestSequenceNr("vm|a")) + 1;
-        assertThat(get(journal.append(event("vm|a", sequenceNr, LARGE_PAYLOAD))))
+        long sequenceNr = awaitResult(journal.highestSequenceNr("vm|a")) + 1;
+        assertThat(awaitResult(journal.append(appendCommand("vm|a", sequenceNr, LARGE_PAYLOAD))))
                 .isEqualTo(new JournalReply.Done());
         return sequenceNr;
     }
@@ -150,7 +150,7 @@ class FullDiskTest {
     }
 
     private static List<Long> sequenceNrs(RaftJournal journal) {
-        return get(journal.events(new Query.Events("vm|a", 1, Long.MAX_VALUE, 100_000, 1 << 28)))
+        return awaitResult(journal.events(new Query.Events("vm|a", 1, Long.MAX_VALUE, 100_000, 1 << 28)))
                 .stream()
                 .map(StoredEvent::sequenceNr)
                 .toList();
@@ -181,7 +181,7 @@ class FullDiskTest {
         return outputByVoter.getOrDefault(name, Map.of()).getOrDefault(keyword, "");
     }
 
-    private void startProcess(TestVoters voters, String name) throws IOException {
+    private void startVoterInOwnProcess(TestVoters voters, String name) throws IOException {
         var lines = new ConcurrentHashMap<String, String>();
         outputByVoter.put(name, lines);
         processes.put(
@@ -194,7 +194,7 @@ class FullDiskTest {
                         }));
     }
 
-    private void mount(TestVoters voters, String name) throws Exception {
+    private void mountSmallDisk(TestVoters voters, String name) throws Exception {
         var disk = Files.createDirectories(voters.directory(name));
         run("mount", "-t", "tmpfs", "-o", "size=" + DISK_BYTES, "belay-test", disk.toString());
         disks.add(disk);

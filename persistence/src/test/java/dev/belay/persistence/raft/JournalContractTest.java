@@ -42,8 +42,8 @@ class JournalContractTest {
     private static JournalActorSystem node;
     private static ActorRef journal;
 
-    private final String writer = UUID.randomUUID().toString();
-    private final String id = "contract-" + writer;
+    private final String writerUuid = UUID.randomUUID().toString();
+    private final String persistenceId = "contract-" + writerUuid;
     private TestKit sender;
     private TestKit receiver;
 
@@ -65,10 +65,10 @@ class JournalContractTest {
         sender = new TestKit(node.system);
         receiver = new TestKit(node.system);
         var writes = new ArrayList<PersistentEnvelope>();
-        LongStream.rangeClosed(1, 3).forEach(i -> writes.add(AtomicWrite.apply(repr("a-" + i, i))));
+        LongStream.rangeClosed(1, 3).forEach(i -> writes.add(AtomicWrite.apply(persistentRepr("a-" + i, i))));
         writes.add(
                 AtomicWrite.apply(
-                        CollectionConverters.asScala(List.of(repr("a-4", 4), repr("a-5", 5)))
+                        CollectionConverters.asScala(List.of(persistentRepr("a-4", 4), persistentRepr("a-5", 5)))
                                 .toList()));
         write(writes);
         for (long i = 1; i <= 5; i++) {
@@ -76,8 +76,8 @@ class JournalContractTest {
         }
     }
 
-    private PersistentRepr repr(Object payload, long sequenceNr) {
-        return PersistentRepr.apply(payload, sequenceNr, id, "", false, sender.getRef(), writer);
+    private PersistentRepr persistentRepr(Object payload, long sequenceNr) {
+        return PersistentRepr.apply(payload, sequenceNr, persistenceId, "", false, sender.getRef(), writerUuid);
     }
 
     private void write(List<PersistentEnvelope> writes) {
@@ -92,12 +92,12 @@ class JournalContractTest {
         var written = sender.expectMsgClass(TIMEOUT, WriteMessageSuccess.class).persistent();
         assertThat(written.sequenceNr()).isEqualTo(sequenceNr);
         assertThat(written.payload()).isEqualTo(payload);
-        assertThat(written.persistenceId()).isEqualTo(id);
-        assertThat(written.writerUuid()).isEqualTo(writer);
+        assertThat(written.persistenceId()).isEqualTo(persistenceId);
+        assertThat(written.writerUuid()).isEqualTo(writerUuid);
     }
 
     private void replay(long from, long to, long max) {
-        journal.tell(new ReplayMessages(from, to, max, id, receiver.getRef()), ActorRef.noSender());
+        journal.tell(new ReplayMessages(from, to, max, persistenceId, receiver.getRef()), ActorRef.noSender());
     }
 
     private void expectReplayed(long... sequenceNrs) {
@@ -105,8 +105,8 @@ class JournalContractTest {
             var replayed = receiver.expectMsgClass(TIMEOUT, ReplayedMessage.class).persistent();
             assertThat(replayed.sequenceNr()).isEqualTo(i);
             assertThat(replayed.payload()).isEqualTo("a-" + i);
-            assertThat(replayed.persistenceId()).isEqualTo(id);
-            assertThat(replayed.writerUuid()).isEqualTo(writer);
+            assertThat(replayed.persistenceId()).isEqualTo(persistenceId);
+            assertThat(replayed.writerUuid()).isEqualTo(writerUuid);
             assertThat(replayed.deleted()).isFalse();
         }
         receiver.expectMsg(TIMEOUT, new RecoverySuccess(5));
@@ -185,7 +185,7 @@ class JournalContractTest {
         var replyProbe = new TestKit(node.system);
         var eventStreamProbe = new TestKit(node.system);
         node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteMessagesTo.class);
-        var delete = new DeleteMessagesTo(id, 3, replyProbe.getRef());
+        var delete = new DeleteMessagesTo(persistenceId, 3, replyProbe.getRef());
 
         journal.tell(delete, ActorRef.noSender());
 
@@ -200,7 +200,7 @@ class JournalContractTest {
     void deletionKeepsHighestSequenceNr() {
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
-        journal.tell(new DeleteMessagesTo(id, 3, receiver.getRef()), ActorRef.noSender());
+        journal.tell(new DeleteMessagesTo(persistenceId, 3, receiver.getRef()), ActorRef.noSender());
         receiver.expectMsg(TIMEOUT, new DeleteMessagesSuccess(3));
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(4, 5);
@@ -210,7 +210,7 @@ class JournalContractTest {
     void deletingAllEventsKeepsHighestSequenceNr() {
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed(1, 2, 3, 4, 5);
-        journal.tell(new DeleteMessagesTo(id, UNBOUNDED, receiver.getRef()), ActorRef.noSender());
+        journal.tell(new DeleteMessagesTo(persistenceId, UNBOUNDED, receiver.getRef()), ActorRef.noSender());
         receiver.expectMsg(TIMEOUT, new DeleteMessagesSuccess(UNBOUNDED));
         replay(0, UNBOUNDED, UNBOUNDED);
         expectReplayed();
@@ -227,9 +227,9 @@ class JournalContractTest {
                 };
         write(
                 List.of(
-                        AtomicWrite.apply(repr("b-6", 6)),
-                        AtomicWrite.apply(repr(notSerializable, 7)),
-                        AtomicWrite.apply(repr("b-8", 8))));
+                        AtomicWrite.apply(persistentRepr("b-6", 6)),
+                        AtomicWrite.apply(persistentRepr(notSerializable, 7)),
+                        AtomicWrite.apply(persistentRepr("b-8", 8))));
         assertWritten(6, "b-6");
         var rejected = sender.expectMsgClass(TIMEOUT, WriteMessageRejected.class);
         assertThat(rejected.message().sequenceNr()).isEqualTo(7);
@@ -239,9 +239,9 @@ class JournalContractTest {
     }
 
     @Test
-    void serializesEvents() {
+    void serializesEventThatContainsActorRef() {
         org.apache.pekko.actor.typed.ActorRef<String> ref = Adapter.toTyped(sender.getRef());
-        write(List.of(AtomicWrite.apply(repr(new ActorRefEvent(ref), 6))));
+        write(List.of(AtomicWrite.apply(persistentRepr(new ActorRefEvent(ref), 6))));
         assertWritten(6, new ActorRefEvent(ref));
         replay(6, UNBOUNDED, UNBOUNDED);
         assertThat(receiver.expectMsgClass(TIMEOUT, ReplayedMessage.class).persistent().payload())
@@ -251,7 +251,7 @@ class JournalContractTest {
 
     @Test
     void returnsMetadata() {
-        write(List.of(AtomicWrite.apply(repr("m-6", 6).withMetadata("meta-data"))));
+        write(List.of(AtomicWrite.apply(persistentRepr("m-6", 6).withMetadata("meta-data"))));
         assertWritten(6, "m-6");
         replay(6, 6, 1);
         var replayed = receiver.expectMsgClass(TIMEOUT, ReplayedMessage.class).persistent();

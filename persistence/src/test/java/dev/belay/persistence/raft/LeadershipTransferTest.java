@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -31,7 +31,7 @@ class LeadershipTransferTest {
             assertThat(follower.leaderCandidates())
                     .as("candidates reported by a follower")
                     .isEmpty();
-            get(follower.append(event("vm|a", 1, "1")));
+            awaitResult(follower.append(appendCommand("vm|a", 1, "1")));
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> voters.journal(leader).leaderCandidates().size() == 2);
             var successor =
@@ -47,8 +47,8 @@ class LeadershipTransferTest {
                                 long last = 1;
                                 while (!stopWriting.get()) {
                                     last++;
-                                    var command = event("vm|a", last, "" + last);
-                                    assertThat(get(follower.append(command)))
+                                    var command = appendCommand("vm|a", last, "" + last);
+                                    assertThat(awaitResult(follower.append(command)))
                                             .isEqualTo(new JournalReply.Done());
                                 }
                                 return last;
@@ -79,12 +79,12 @@ class LeadershipTransferTest {
                             .filter(name -> !name.equals(leader))
                             .findFirst()
                             .orElseThrow();
-            voters.stop(stoppedVoter);
+            voters.stopVoter(stoppedVoter);
 
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> !voters.journal(leader).leaderCandidates().contains(stoppedVoter));
-            assertThatThrownBy(() -> get(voters.journal(leader).transferLeadership(stoppedVoter)));
-            assertThat(get(voters.journal(leader).append(event("vm|a", 1, "one"))))
+            assertThatThrownBy(() -> awaitResult(voters.journal(leader).transferLeadership(stoppedVoter)));
+            assertThat(awaitResult(voters.journal(leader).append(appendCommand("vm|a", 1, "one"))))
                     .isEqualTo(new JournalReply.Done());
         }
     }
@@ -95,7 +95,7 @@ class LeadershipTransferTest {
         try (var voters =
                 TestVoters.start(directory, 3, LeadershipTransferTest::withLongElectionTimeouts)) {
             var leader = voters.awaitLeader();
-            get(voters.journal(leader).append(event("vm|a", 1, "one")));
+            awaitResult(voters.journal(leader).append(appendCommand("vm|a", 1, "one")));
             var stoppedVoter =
                     voters.names().stream()
                             .filter(name -> !name.equals(leader))
@@ -106,14 +106,14 @@ class LeadershipTransferTest {
                             .filter(name -> !name.equals(leader) && !name.equals(stoppedVoter))
                             .findFirst()
                             .orElseThrow();
-            voters.stop(stoppedVoter);
+            voters.stopVoter(stoppedVoter);
             var stuckTransfer =
                     voters.journal(leader).transferLeadership(stoppedVoter, Duration.ofMinutes(5));
 
-            assertThatThrownBy(() -> get(voters.journal(leader).transferLeadership(runningVoter)));
-            assertThat(get(voters.journal(leader).append(event("vm|a", 2, "two"))))
+            assertThatThrownBy(() -> awaitResult(voters.journal(leader).transferLeadership(runningVoter)));
+            assertThat(awaitResult(voters.journal(leader).append(appendCommand("vm|a", 2, "two"))))
                     .isEqualTo(new JournalReply.Done());
-            assertThatThrownBy(() -> get(stuckTransfer));
+            assertThatThrownBy(() -> awaitResult(stuckTransfer));
         }
     }
 

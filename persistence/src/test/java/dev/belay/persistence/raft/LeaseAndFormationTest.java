@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -39,7 +39,7 @@ class LeaseAndFormationTest {
 
     @TempDir Path directory;
 
-    private static void append(RaftJournal journal, long sequenceNr, JournalGuard guard) {
+    private static void appendWithGuard(RaftJournal journal, long sequenceNr, JournalGuard guard) {
         var append =
                 new Command.Append(
                         "server|alpha",
@@ -47,7 +47,7 @@ class LeaseAndFormationTest {
                         true,
                         List.of(new StoredEvent(sequenceNr, new byte[1])),
                         List.of(guard));
-        assertThat(get(journal.append(append))).isEqualTo(new JournalReply.Done());
+        assertThat(awaitResult(journal.append(append))).isEqualTo(new JournalReply.Done());
     }
 
     /**
@@ -64,7 +64,7 @@ class LeaseAndFormationTest {
             int renewalsAfterFence = 0;
             while (renewalsAfterFence < 30) {
                 boolean startedAfterFence = fenced.get();
-                var verdict = get(journal.renew(ALPHA, incarnation));
+                var verdict = awaitResult(journal.renew(ALPHA, incarnation));
                 if (verdict == Verdict.GRANTED) {
                     grantCount.incrementAndGet();
                     lateGrants += startedAfterFence ? 1 : 0;
@@ -80,32 +80,32 @@ class LeaseAndFormationTest {
         try (var voters = TestVoters.start(directory, 3);
                 var executor = Executors.newFixedThreadPool(6)) {
             voters.awaitLeader();
-            assertThat(get(voters.journal("a").renew(ALPHA, new Incarnation(1))))
+            assertThat(awaitResult(voters.journal("a").renew(ALPHA, new Incarnation(1))))
                     .isEqualTo(Verdict.UNKNOWN);
             for (int round = 1; round <= 5; round++) {
                 var incarnation = new Incarnation(round);
-                append(
+                appendWithGuard(
                         voters.journal("b"),
                         2L * round - 1,
                         new JournalGuard.Admits(ALPHA, incarnation));
                 var fenced = new AtomicBoolean();
                 var grantCount = new AtomicInteger();
-                var tasks = new ArrayList<Future<Integer>>();
+                var lateGrantCounts = new ArrayList<Future<Integer>>();
                 for (int i = 0; i < 6; i++) {
                     var journal = voters.journal(voters.names().get(i % 3));
-                    tasks.add(
+                    lateGrantCounts.add(
                             executor.submit(
                                     renewRepeatedly(journal, incarnation, fenced, grantCount)));
                 }
                 org.awaitility.Awaitility.await()
                         .atMost(TestVoters.TIMEOUT)
                         .until(() -> grantCount.get() > 10);
-                append(
+                appendWithGuard(
                         voters.journal("c"),
                         2L * round,
                         new JournalGuard.Fences(ALPHA, incarnation));
                 fenced.set(true);
-                for (var lateGrants : tasks) {
+                for (var lateGrants : lateGrantCounts) {
                     assertThat(lateGrants.get()).isZero();
                 }
             }
@@ -124,14 +124,14 @@ class LeaseAndFormationTest {
                                                 Duration.ofMillis(500), Duration.ofSeconds(5))
                                         : settings)) {
             voters.awaitLeader();
-            append(voters.journal("b"), 1, new JournalGuard.Admits(ALPHA, new Incarnation(1)));
-            voters.stop("b");
-            voters.stop("c");
+            appendWithGuard(voters.journal("b"), 1, new JournalGuard.Admits(ALPHA, new Incarnation(1)));
+            voters.stopVoter("b");
+            voters.stopVoter("c");
             var survivor = voters.journal("a");
             long startNanos = System.nanoTime();
-            assertThatThrownBy(() -> get(survivor.append(TestVoters.event("vm|a", 1, "x"))))
+            assertThatThrownBy(() -> awaitResult(survivor.append(TestVoters.appendCommand("vm|a", 1, "x"))))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
-            assertThatThrownBy(() -> get(survivor.renew(ALPHA, new Incarnation(1))))
+            assertThatThrownBy(() -> awaitResult(survivor.renew(ALPHA, new Incarnation(1))))
                     .isInstanceOf(JournalException.Unavailable.class);
             assertThat(Duration.ofNanos(System.nanoTime() - startNanos))
                     .isLessThan(Duration.ofSeconds(60));
@@ -144,32 +144,32 @@ class LeaseAndFormationTest {
         try (var voters = TestVoters.start(directory, 3)) {
             var runIds = voters.names().stream().map(_ -> UUID.randomUUID()).toList();
             for (int i = 0; i < 3; i++) {
-                get(voters.journal("a").recordBoot(server(voters, i), runIds.get(i)));
+                awaitResult(voters.journal("a").recordBoot(nodeName(voters, i), runIds.get(i)));
             }
             var results =
                     Stream.of(0, 1, 2)
                             .map(i ->
                                     voters.journal(voters.names().get(i))
                                             .requestFounding(
-                                                    server(voters, i), runIds.get(i), false))
+                                                    nodeName(voters, i), runIds.get(i), false))
                             .toList()
                             .stream()
-                            .map(TestVoters::get)
+                            .map(TestVoters::awaitResult)
                             .toList();
             assertThat(results)
                     .filteredOn(ClusterFormation.FoundingResult.Granted.class::isInstance)
                     .containsExactly(new ClusterFormation.FoundingResult.Granted(1));
 
             for (int i = 0; i < 3; i++) {
-                get(voters.journal("b").recordJoin(server(voters, i), runIds.get(i)));
+                awaitResult(voters.journal("b").recordJoin(nodeName(voters, i), runIds.get(i)));
             }
             var newRunId = UUID.randomUUID();
-            get(voters.journal("b").recordBoot(server(voters, 1), newRunId));
-            assertThat(get(voters.journal("b").requestFounding(server(voters, 1), newRunId, false)))
+            awaitResult(voters.journal("b").recordBoot(nodeName(voters, 1), newRunId));
+            assertThat(awaitResult(voters.journal("b").requestFounding(nodeName(voters, 1), newRunId, false)))
                     .isInstanceOf(ClusterFormation.FoundingResult.Refused.class);
 
-            get(voters.journal("a").recordBoot(server(voters, 0), UUID.randomUUID()));
-            assertThat(get(voters.journal("b").requestFounding(server(voters, 1), newRunId, false)))
+            awaitResult(voters.journal("a").recordBoot(nodeName(voters, 0), UUID.randomUUID()));
+            assertThat(awaitResult(voters.journal("b").requestFounding(nodeName(voters, 1), newRunId, false)))
                     .isEqualTo(new ClusterFormation.FoundingResult.Granted(2));
             org.awaitility.Awaitility.await()
                     .atMost(TestVoters.TIMEOUT)
@@ -177,7 +177,7 @@ class LeaseAndFormationTest {
         }
     }
 
-    private static ServerName server(TestVoters voters, int i) {
+    private static ServerName nodeName(TestVoters voters, int i) {
         return new ServerName(voters.names().get(i));
     }
 }

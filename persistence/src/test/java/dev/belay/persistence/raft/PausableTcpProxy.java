@@ -13,17 +13,17 @@ import java.util.concurrent.ConcurrentHashMap;
  * silently stalls all traffic, like a disconnected cable.
  */
 final class PausableTcpProxy implements AutoCloseable {
-    private final ServerSocket server;
+    private final ServerSocket serverSocket;
     private final InetSocketAddress target;
     private final Set<Socket> sockets = ConcurrentHashMap.newKeySet();
     private volatile CompletableFuture<Boolean> resumed = CompletableFuture.completedFuture(true);
 
     PausableTcpProxy(String listenHost, String targetHost, int port) throws IOException {
         target = new InetSocketAddress(targetHost, port);
-        server = new ServerSocket();
-        server.setReuseAddress(true);
-        server.bind(new InetSocketAddress(listenHost, port));
-        Thread.ofVirtual().start(this::accept);
+        serverSocket = new ServerSocket();
+        serverSocket.setReuseAddress(true);
+        serverSocket.bind(new InetSocketAddress(listenHost, port));
+        Thread.ofVirtual().start(this::acceptConnections);
     }
 
     void pause() {
@@ -34,19 +34,19 @@ final class PausableTcpProxy implements AutoCloseable {
         resumed.complete(true);
     }
 
-    private void accept() {
+    private void acceptConnections() {
         try {
             while (true) {
-                var client = server.accept();
+                var client = serverSocket.accept();
                 sockets.add(client);
-                Thread.ofVirtual().start(() -> connect(client));
+                Thread.ofVirtual().start(() -> connectAndForward(client));
             }
         } catch (IOException _) {
             // The proxy was closed.
         }
     }
 
-    private void connect(Socket client) {
+    private void connectAndForward(Socket client) {
         try {
             var upstream = new Socket();
             sockets.add(upstream);
@@ -54,27 +54,27 @@ final class PausableTcpProxy implements AutoCloseable {
             Thread.ofVirtual().start(() -> forward(upstream, client));
             forward(client, upstream);
         } catch (IOException _) {
-            close(client);
+            closeQuietly(client);
         }
     }
 
     private void forward(Socket from, Socket to) {
-        var bytes = new byte[1 << 16];
+        var buffer = new byte[1 << 16];
         try {
-            for (int n = from.getInputStream().read(bytes);
+            for (int n = from.getInputStream().read(buffer);
                     n >= 0;
-                    n = from.getInputStream().read(bytes)) {
+                    n = from.getInputStream().read(buffer)) {
                 resumed.join();
-                to.getOutputStream().write(bytes, 0, n);
+                to.getOutputStream().write(buffer, 0, n);
             }
         } catch (IOException _) {
             // One socket has failed, so both are closed below.
         }
-        close(from);
-        close(to);
+        closeQuietly(from);
+        closeQuietly(to);
     }
 
-    private void close(Socket socket) {
+    private void closeQuietly(Socket socket) {
         sockets.remove(socket);
         try {
             socket.close();
@@ -85,8 +85,8 @@ final class PausableTcpProxy implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        server.close();
+        serverSocket.close();
         resume();
-        sockets.forEach(this::close);
+        sockets.forEach(this::closeQuietly);
     }
 }

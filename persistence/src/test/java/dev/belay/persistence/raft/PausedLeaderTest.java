@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -45,7 +45,7 @@ class PausedLeaderTest {
 
     @TempDir Path directory;
 
-    private volatile boolean isUp;
+    private volatile boolean isVoterCUp;
 
     private final List<Long> requestTimes = new CopyOnWriteArrayList<>();
 
@@ -64,9 +64,9 @@ class PausedLeaderTest {
                     VoterProcess.start(
                             voters.settings("c"), this::onOutputLine, "env", hostsFileOverride());
             try {
-                voters.start("a");
-                voters.start("b");
-                await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
+                voters.startVoter("a");
+                voters.startVoter("b");
+                await().atMost(STARTUP_TIMEOUT).until(() -> isVoterCUp);
                 assertLeaseDeniedAfterFencingDuringPause(
                         voters, processC, List.of(proxyToA, proxyToB, proxyToC));
             } finally {
@@ -94,9 +94,9 @@ class PausedLeaderTest {
                             "env",
                             hostsFileOverride());
             try {
-                await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
-                voters.start("a");
-                voters.start("b");
+                await().atMost(STARTUP_TIMEOUT).until(() -> isVoterCUp);
+                voters.startVoter("a");
+                voters.startVoter("b");
                 await().atMost(STARTUP_TIMEOUT)
                         .ignoreExceptions()
                         .until(() -> {
@@ -130,15 +130,15 @@ class PausedLeaderTest {
                 founder.snapshotThreshold());
     }
 
-    private TestVoters createVoters(List<Integer> ports, boolean dynamicVoters) {
-        return TestVoters.withAddresses(
+    private TestVoters createVoters(List<Integer> ports, boolean joinExistingGroup) {
+        return TestVoters.createUnstartedAt(
                 directory,
                 Map.of(
                         "a", "localhost:" + ports.get(0),
                         "b", "localhost:" + ports.get(1),
                         "c", "localhost:" + ports.get(2)),
                 settings ->
-                        (dynamicVoters
+                        (joinExistingGroup
                                         ? settings.withBootstrapMode(
                                                 JournalSettings.BootstrapMode.JOIN)
                                         : settings)
@@ -197,7 +197,7 @@ class PausedLeaderTest {
                         true,
                         List.of(new StoredEvent(sequenceNr, new byte[1])),
                         List.of(guard));
-        assertThat(get(voters.journal("a").append(append))).isEqualTo(new JournalReply.Done());
+        assertThat(awaitResult(voters.journal("a").append(append))).isEqualTo(new JournalReply.Done());
     }
 
     private static void signal(Process process, String signal) throws Exception {
@@ -213,8 +213,8 @@ class PausedLeaderTest {
      * its reply.
      */
     private void onOutputLine(String line) {
-        if (line.equals(VoterProcess.UP)) {
-            isUp = true;
+        if (line.equals(VoterProcess.STARTED_LINE)) {
+            isVoterCUp = true;
         } else if (line.startsWith("request ")) {
             requestTimes.add(Long.parseLong(line.split(" ")[1]));
         } else if (line.startsWith("reply ")) {

@@ -55,22 +55,22 @@ class ReleasedLogTest {
     @ParameterizedTest
     @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})
     void appliesAllCommandsAndReadsAllEvents(String release) throws Exception {
-        var expectedTypes =
+        var expectedTypeMatcher =
                 Pattern.compile("\"event\":\\{\"type\":\"(\\w+)\"")
                         .matcher(
                                 Files.readString(
                                         RELEASES_DIR.resolve(release).resolve("events.json")));
 
-        assertThat(eventTypes(release))
+        assertThat(replayedEventTypes(release))
                 .isNotEmpty()
                 .isEqualTo(
-                        expectedTypes
+                        expectedTypeMatcher
                                 .results()
                                 .map((MatchResult event) -> event.group(1))
                                 .toList());
     }
 
-    private List<String> eventTypes(String release) throws Exception {
+    private List<String> replayedEventTypes(String release) throws Exception {
         var config =
                 ConfigFactory.parseString("belay.kryo.types += " + DecisionTypes.class.getName())
                         .withFallback(ConfigFactory.load())
@@ -79,7 +79,7 @@ class ReleasedLogTest {
         var system = ActorSystem.create("Released", setup);
         try {
             var serialization = SerializationExtension.get(system);
-            return history(release).stream()
+            return replayLog(release).stream()
                     .map(entry -> entry.event().bytes())
                     .map(bytes -> serialization.deserialize(bytes, PersistentRepr.class).get())
                     .map(event -> WireNames.of(event.payload().getClass()))
@@ -89,7 +89,7 @@ class ReleasedLogTest {
         }
     }
 
-    private List<HistoryEntry> history(String release) throws Exception {
+    private List<HistoryEntry> replayLog(String release) throws Exception {
         try (var store = JournalStore.open(directory.resolve("journal.mv"))) {
             var logic = new JournalLogic(store, List.of("alpha", "bravo", "witness"));
             for (var entry : readLog(release, "bravo")) {

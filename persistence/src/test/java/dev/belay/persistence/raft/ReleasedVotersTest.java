@@ -42,10 +42,10 @@ class ReleasedVotersTest {
     private static final String RAFT_PACKAGE = "dev.belay.persistence.raft.";
     private static final int SAMPLE_COUNT = 2000;
     private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
-    private static final ReleaseClassLoader RELEASED_BUILD = ReleaseClassLoader.forLastRelease();
+    private static final ReleaseClassLoader PREVIOUS_RELEASE = ReleaseClassLoader.forPreviousRelease();
 
     /** Excludes messages that are sent only during or after the version upgrade. */
-    private static final Predicate<Object> SUPPORTED_BY_RELEASE =
+    private static final Predicate<Object> SUPPORTED_BY_PREVIOUS_RELEASE =
             value ->
                     !(value instanceof Command.UpgradeVersion)
                             && !(value instanceof JournalReply.Status(_, _, var version)
@@ -55,52 +55,52 @@ class ReleasedVotersTest {
 
     @AfterAll
     static void close() throws IOException {
-        RELEASED_BUILD.close();
+        PREVIOUS_RELEASE.close();
     }
 
-    private static Method releasedMethod(String className, String name, Class<?>... parameterTypes)
+    private static Method previousReleaseMethod(String className, String name, Class<?>... parameterTypes)
             throws ReflectiveOperationException {
         var method =
-                RELEASED_BUILD
+                PREVIOUS_RELEASE
                         .loadClass(RAFT_PACKAGE + className)
                         .getDeclaredMethod(name, parameterTypes);
         method.setAccessible(true);
         return method;
     }
 
-    private static byte[] roundTripThroughRelease(String codec, byte[] bytes)
+    private static byte[] roundTripThroughPreviousRelease(String codec, byte[] bytes)
             throws ReflectiveOperationException {
-        var decode = releasedMethod(codec, "decode", byte[].class);
+        var decode = previousReleaseMethod(codec, "decode", byte[].class);
         var decoded = decode.invoke(null, bytes);
         return (byte[])
-                releasedMethod(codec, "encode", decode.getReturnType()).invoke(null, decoded);
+                previousReleaseMethod(codec, "encode", decode.getReturnType()).invoke(null, decoded);
     }
 
     @Test
     void previousReleaseDecodesMessagesOfCurrentBuild() throws Exception {
-        for (var bytes : currentCommands()) {
-            assertThat(roundTripThroughRelease("CommandCodec", bytes)).isEqualTo(bytes);
+        for (var bytes : currentBuildCommands()) {
+            assertThat(roundTripThroughPreviousRelease("CommandCodec", bytes)).isEqualTo(bytes);
         }
         var generator = new RandomValueGenerator(new Random(1));
         for (int i = 0; i < SAMPLE_COUNT; i++) {
             var query = QueryCodec.encode((Query) generator.generate(Query.class));
-            assertThat(roundTripThroughRelease("QueryCodec", query)).isEqualTo(query);
+            assertThat(roundTripThroughPreviousRelease("QueryCodec", query)).isEqualTo(query);
             var reply = (JournalReply) generator.generate(JournalReply.class);
-            if (SUPPORTED_BY_RELEASE.test(reply)) {
+            if (SUPPORTED_BY_PREVIOUS_RELEASE.test(reply)) {
                 var bytes = ReplyCodec.encode(reply);
-                assertThat(roundTripThroughRelease("ReplyCodec", bytes))
+                assertThat(roundTripThroughPreviousRelease("ReplyCodec", bytes))
                         .as("%s", reply)
                         .isEqualTo(bytes);
             }
         }
     }
 
-    private static List<byte[]> currentCommands() {
+    private static List<byte[]> currentBuildCommands() {
         var generator = new RandomValueGenerator(new Random(2));
         var commands = new ArrayList<byte[]>();
         while (commands.size() < SAMPLE_COUNT) {
             var command = (Command) generator.generate(Command.class);
-            if (SUPPORTED_BY_RELEASE.test(command)) {
+            if (SUPPORTED_BY_PREVIOUS_RELEASE.test(command)) {
                 var request = new CommandCodec.Request(new UUID(2, commands.size()), command);
                 commands.add(CommandCodec.encode(request));
             }
@@ -108,20 +108,20 @@ class ReleasedVotersTest {
         return commands;
     }
 
-    private static List<byte[]> releasedCommands() throws ReflectiveOperationException {
-        var requestClass = RELEASED_BUILD.loadClass(RAFT_PACKAGE + "CommandCodec$Request");
+    private static List<byte[]> previousReleaseCommands() throws ReflectiveOperationException {
+        var requestClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "CommandCodec$Request");
         var constructor =
                 requestClass.getDeclaredConstructor(
                         Arrays.stream(requestClass.getRecordComponents())
                                 .map(RecordComponent::getType)
                                 .toArray(Class<?>[]::new));
         constructor.setAccessible(true);
-        var encode = releasedMethod("CommandCodec", "encode", requestClass);
+        var encode = previousReleaseMethod("CommandCodec", "encode", requestClass);
         var generator = new RandomValueGenerator(new Random(2));
         var commands = new ArrayList<byte[]>();
         while (commands.size() < SAMPLE_COUNT) {
-            var command = generator.generate(RELEASED_BUILD.loadClass(RAFT_PACKAGE + "Command"));
-            if (SUPPORTED_BY_RELEASE.test(command)) {
+            var command = generator.generate(PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "Command"));
+            if (SUPPORTED_BY_PREVIOUS_RELEASE.test(command)) {
                 commands.add(
                         (byte[])
                                 encode.invoke(
@@ -136,53 +136,53 @@ class ReleasedVotersTest {
     /** Any difference would make the voters diverge silently. */
     @Test
     void bothBuildsReachSameState() throws Exception {
-        var commands = releasedCommands();
-        commands.addAll(currentCommands());
+        var commands = previousReleaseCommands();
+        commands.addAll(currentBuildCommands());
 
-        var releasedSnapshot = releasedSnapshot(commands);
-        var currentSnapshot = currentSnapshot(commands);
+        var previousReleaseSnapshot = writeSnapshotWithPreviousRelease(commands);
+        var currentSnapshot = writeSnapshotWithCurrentBuild(commands);
 
-        assertThat(currentSnapshot).hasSameBinaryContentAs(releasedSnapshot);
+        assertThat(currentSnapshot).hasSameBinaryContentAs(previousReleaseSnapshot);
         assertThat(Files.size(currentSnapshot)).isGreaterThan(SAMPLE_COUNT);
-        assertReleaseCanRestore(currentSnapshot);
+        assertPreviousReleaseCanRestore(currentSnapshot);
         var store = directory.resolve("from-release.mv");
-        SnapshotFile.restore(releasedSnapshot, store);
+        SnapshotFile.restore(previousReleaseSnapshot, store);
         assertThat(store).exists();
     }
 
-    private Path currentSnapshot(List<byte[]> commands) throws IOException {
+    private Path writeSnapshotWithCurrentBuild(List<byte[]> commands) throws IOException {
         var file = directory.resolve("current.snapshot");
         try (var store = JournalStore.open(directory.resolve("current.mv"))) {
             var logic = new JournalLogic(store, VOTERS);
-            for (int k = 0; k < commands.size(); k++) {
-                logic.apply(k + 1L, commands.get(k));
+            for (int i = 0; i < commands.size(); i++) {
+                logic.apply(i + 1L, commands.get(i));
             }
-            try (var view = store.view()) {
+            try (var view = store.openView()) {
                 SnapshotFile.write(view, file);
             }
         }
         return file;
     }
 
-    private Path releasedSnapshot(List<byte[]> commands) throws Exception {
+    private Path writeSnapshotWithPreviousRelease(List<byte[]> commands) throws Exception {
         var file = directory.resolve("released.snapshot");
-        var storeClass = RELEASED_BUILD.loadClass(RAFT_PACKAGE + "JournalStore");
+        var storeClass = PREVIOUS_RELEASE.loadClass(RAFT_PACKAGE + "JournalStore");
         try (var store =
                 (AutoCloseable)
-                        releasedMethod("JournalStore", "open", Path.class)
+                        previousReleaseMethod("JournalStore", "open", Path.class)
                                 .invoke(null, directory.resolve("released.mv"))) {
             var constructor =
-                    RELEASED_BUILD
+                    PREVIOUS_RELEASE
                             .loadClass(RAFT_PACKAGE + "JournalLogic")
                             .getDeclaredConstructor(storeClass, Collection.class);
             constructor.setAccessible(true);
             var logic = constructor.newInstance(store, VOTERS);
-            var apply = releasedMethod("JournalLogic", "apply", long.class, byte[].class);
-            for (int k = 0; k < commands.size(); k++) {
-                apply.invoke(logic, k + 1L, commands.get(k));
+            var apply = previousReleaseMethod("JournalLogic", "apply", long.class, byte[].class);
+            for (int i = 0; i < commands.size(); i++) {
+                apply.invoke(logic, i + 1L, commands.get(i));
             }
-            try (var view = (AutoCloseable) releasedMethod("JournalStore", "view").invoke(store)) {
-                releasedMethod("SnapshotFile", "write", view.getClass(), Path.class)
+            try (var view = (AutoCloseable) previousReleaseMethod("JournalStore", "view").invoke(store)) {
+                previousReleaseMethod("SnapshotFile", "write", view.getClass(), Path.class)
                         .invoke(null, view, file);
             }
         }
@@ -190,9 +190,9 @@ class ReleasedVotersTest {
     }
 
     /** Fails if the snapshot contains a table that the previous release does not support. */
-    private void assertReleaseCanRestore(Path snapshot) throws Exception {
+    private void assertPreviousReleaseCanRestore(Path snapshot) throws Exception {
         var store = directory.resolve("restored.mv");
-        releasedMethod("SnapshotFile", "restore", Path.class, Path.class)
+        previousReleaseMethod("SnapshotFile", "restore", Path.class, Path.class)
                 .invoke(null, snapshot, store);
         assertThat(store).exists();
     }

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -25,15 +25,15 @@ class ReplicationTest {
         try (var voters = TestVoters.start(directory, 3)) {
             var leader = voters.awaitLeader();
             var follower = voters.anyJournalExcept(leader);
-            assertThat(get(follower.append(event("vm|a", 1, "one"))))
+            assertThat(awaitResult(follower.append(appendCommand("vm|a", 1, "one"))))
                     .isEqualTo(new JournalReply.Done());
 
-            voters.stop(leader);
+            voters.stopVoter(leader);
 
-            assertThat(get(follower.append(event("vm|a", 2, "two"))))
+            assertThat(awaitResult(follower.append(appendCommand("vm|a", 2, "two"))))
                     .isEqualTo(new JournalReply.Done());
             assertThat(readEventTexts(follower, "vm|a")).containsExactly("one", "two");
-            voters.start(leader);
+            voters.startVoter(leader);
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> voters.journal(leader).newestOffset() == 2);
             assertThat(voters.fatalErrors).isEmpty();
@@ -48,7 +48,7 @@ class ReplicationTest {
                     .until(() -> survivor.hasQuorumContact() && survivor.hasLeader());
             voters.names().stream()
                     .filter(name -> voters.journal(name) != survivor)
-                    .forEach(voters::stop);
+                    .forEach(voters::stopVoter);
             await().atMost(TestVoters.TIMEOUT).until(() -> !survivor.hasLeader());
             assertThat(survivor.hasQuorumContact()).isFalse();
         }
@@ -58,12 +58,12 @@ class ReplicationTest {
     void acknowledgedWritesSurviveRestartOfAllVoters() {
         try (var voters = TestVoters.start(directory, 3)) {
             IntStream.rangeClosed(1, 20)
-                    .forEach(i -> get(voters.journal("a").append(event("vm|a", i, "e" + i))));
+                    .forEach(i -> awaitResult(voters.journal("a").append(appendCommand("vm|a", i, "e" + i))));
             voters.stopAll();
-            voters.names().forEach(voters::start);
+            voters.names().forEach(voters::startVoter);
 
             assertThat(readEventTexts(voters.journal("b"), "vm|a")).hasSize(20).endsWith("e20");
-            assertThat(get(voters.journal("c").highestSequenceNr("vm|a"))).isEqualTo(20);
+            assertThat(awaitResult(voters.journal("c").highestSequenceNr("vm|a"))).isEqualTo(20);
         }
     }
 
@@ -72,11 +72,11 @@ class ReplicationTest {
         try (var voters = TestVoters.start(directory, 3)) {
             var journal = voters.journal("a");
             var id = UUID.randomUUID();
-            assertThat(get(journal.submit(id, event("vm|a", 1, "x"))))
+            assertThat(awaitResult(journal.submit(id, appendCommand("vm|a", 1, "x"))))
                     .isEqualTo(new JournalReply.Done());
-            assertThat(get(voters.journal("b").submit(id, event("vm|a", 1, "x"))))
+            assertThat(awaitResult(voters.journal("b").submit(id, appendCommand("vm|a", 1, "x"))))
                     .isEqualTo(new JournalReply.Done());
-            assertThat(get(journal.append(event("vm|a", 1, "y"))))
+            assertThat(awaitResult(journal.append(appendCommand("vm|a", 1, "y"))))
                     .isEqualTo(new JournalReply.Conflict(1));
             assertThat(readEventTexts(journal, "vm|a")).containsExactly("x");
         }

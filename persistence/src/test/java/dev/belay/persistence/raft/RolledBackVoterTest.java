@@ -1,14 +1,14 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.belay.model.ServerName;
 import dev.belay.persistence.raft.store.JournalReply;
-import dev.belay.persistence.raft.voter.VoterAges;
+import dev.belay.persistence.raft.voter.FreshnessCounters;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,21 +34,21 @@ class RolledBackVoterTest {
     void rolledBackVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             write(voters.journal("a"), 1);
-            awaitAge(voters, "c", "b", 1);
-            voters.stop("b");
+            awaitRecordedCounter(voters, "c", "b", 1);
+            voters.stopVoter("b");
             DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
-            long ageInCopy =
-                    new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
-            voters.start("b");
-            awaitAge(voters, "c", "b", ageInCopy + 1);
-            voters.stop("c");
+            long counterInCopy =
+                    new FreshnessCounters(directory.resolve("copy").resolve("voters-ages")).get("b");
+            voters.startVoter("b");
+            awaitRecordedCounter(voters, "c", "b", counterInCopy + 1);
+            voters.stopVoter("c");
             write(voters.journal("a"), 2);
-            voters.stop("a");
-            voters.stop("b");
+            voters.stopVoter("a");
+            voters.stopVoter("b");
             rollBack(voters, "b");
 
-            voters.start("b");
-            voters.start("c");
+            voters.startVoter("b");
+            voters.startVoter("c");
 
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> Files.exists(voters.directory("b").resolve("was-set-back")));
@@ -57,7 +57,7 @@ class RolledBackVoterTest {
                     .as("a rolled-back node must not join a cluster")
                     .failsWithin(TestVoters.TIMEOUT);
             assertThat(voters.rolledBackNodes).containsExactly("b");
-            voters.start("a");
+            voters.startVoter("a");
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
 
             // Voter b is readmitted, resyncs, and can then form a majority again.
@@ -66,13 +66,13 @@ class RolledBackVoterTest {
                     .singleElement()
                     .asString()
                     .contains("rolled back", "resync");
-            voters.stop("b");
-            voters.start("b");
+            voters.stopVoter("b");
+            voters.startVoter("b");
             await().atMost(TestVoters.TIMEOUT)
                     .until(() ->
                             voters.journal("b").newestOffset() == 2
                                     && !Files.exists(voters.directory("b").resolve("begins-anew")));
-            voters.stop("a");
+            voters.stopVoter("a");
             write(voters.journal("b"), 3);
             assertThat(readEventTexts(voters.journal("c"), "vm|a"))
                     .containsExactly("e1", "e2", "e3");
@@ -84,25 +84,25 @@ class RolledBackVoterTest {
     void rolledBackVoterStaysInactiveAfterRestart() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             write(voters.journal("a"), 1);
-            awaitAge(voters, "c", "b", 1);
-            voters.stop("b");
+            awaitRecordedCounter(voters, "c", "b", 1);
+            voters.stopVoter("b");
             DirectoryTrees.copy(voters.directory("b"), directory.resolve("copy"));
-            long ageInCopy =
-                    new VoterAges(directory.resolve("copy").resolve("voters-ages")).get("b");
-            voters.start("b");
-            awaitAge(voters, "c", "b", ageInCopy + 1);
+            long counterInCopy =
+                    new FreshnessCounters(directory.resolve("copy").resolve("voters-ages")).get("b");
+            voters.startVoter("b");
+            awaitRecordedCounter(voters, "c", "b", counterInCopy + 1);
             voters.stopAll();
             rollBack(voters, "b");
-            voters.start("c");
-            voters.start("b");
+            voters.startVoter("c");
+            voters.startVoter("b");
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> Files.exists(voters.directory("b").resolve("was-set-back")));
 
-            voters.stop("b");
-            voters.start("b");
+            voters.stopVoter("b");
+            voters.startVoter("b");
 
             assertThat(voters.journal("b").voterProblem().orElseThrow()).contains("rolled back");
-            voters.start("a");
+            voters.startVoter("a");
             write(voters.journal("c"), 2);
         }
     }
@@ -116,14 +116,14 @@ class RolledBackVoterTest {
      * Waits until the observer has recorded at least the given age for the voter. The age is a
      * counter used to detect rollbacks. A voter increments and reports it right after starting.
      */
-    private static void awaitAge(TestVoters voters, String observer, String voter, long age) {
-        var agesFile = voters.directory(observer).resolve("voters-ages");
+    private static void awaitRecordedCounter(TestVoters voters, String observer, String voter, long counter) {
+        var countersFile = voters.directory(observer).resolve("voters-ages");
         await().atMost(TestVoters.TIMEOUT)
-                .until(() -> Files.exists(agesFile) && new VoterAges(agesFile).get(voter) >= age);
+                .until(() -> Files.exists(countersFile) && new FreshnessCounters(countersFile).get(voter) >= counter);
     }
 
     private static void write(RaftJournal journal, long sequenceNr) {
-        assertThat(get(journal.append(event("vm|a", sequenceNr, "e" + sequenceNr))))
+        assertThat(awaitResult(journal.append(appendCommand("vm|a", sequenceNr, "e" + sequenceNr))))
                 .isEqualTo(new JournalReply.Done());
     }
 }

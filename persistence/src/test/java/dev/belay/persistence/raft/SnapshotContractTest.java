@@ -44,7 +44,7 @@ class SnapshotContractTest {
     private static JournalActorSystem node;
     private static ActorRef store;
 
-    private final String id = "snapshots-" + UUID.randomUUID();
+    private final String entityId = "snapshots-" + UUID.randomUUID();
     private final List<SnapshotMetadata> savedSnapshots = new ArrayList<>();
     private TestKit sender;
 
@@ -65,7 +65,7 @@ class SnapshotContractTest {
     void saveFiveSnapshots() {
         sender = new TestKit(node.system);
         for (int i = 1; i <= 5; i++) {
-            savedSnapshots.add(save(SnapshotMetadata.apply(id, i + 10), "s-" + i));
+            savedSnapshots.add(save(SnapshotMetadata.apply(entityId, i + 10), "s-" + i));
         }
     }
 
@@ -78,15 +78,15 @@ class SnapshotContractTest {
         store.tell(message, sender.getRef());
     }
 
-    private void expectNone(String persistenceId, SnapshotSelectionCriteria criteria, long to) {
-        send(new LoadSnapshot(persistenceId, criteria, to));
-        sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.empty(), to));
+    private void assertLoadsNothing(String persistenceId, SnapshotSelectionCriteria criteria, long toSequenceNr) {
+        send(new LoadSnapshot(persistenceId, criteria, toSequenceNr));
+        sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.empty(), toSequenceNr));
     }
 
-    private void expectSnapshot(SnapshotSelectionCriteria criteria, long to, int number) {
-        send(new LoadSnapshot(id, criteria, to));
-        var expected = SelectedSnapshot.create(savedSnapshots.get(number - 1), "s-" + number);
-        sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.apply(expected), to));
+    private void assertLoadsNthSnapshot(SnapshotSelectionCriteria criteria, long toSequenceNr, int n) {
+        send(new LoadSnapshot(entityId, criteria, toSequenceNr));
+        var expected = SelectedSnapshot.create(savedSnapshots.get(n - 1), "s-" + n);
+        sender.expectMsg(TIMEOUT, new LoadSnapshotResult(Option.apply(expected), toSequenceNr));
     }
 
     private static SnapshotSelectionCriteria upTo(long sequenceNr) {
@@ -99,35 +99,35 @@ class SnapshotContractTest {
 
     @Test
     void loadsNothingForUnknownId() {
-        expectNone("invalid", LATEST, UNBOUNDED);
+        assertLoadsNothing("invalid", LATEST, UNBOUNDED);
     }
 
     @Test
     void loadsNothingOutsideTimestampRange() {
-        expectNone(id, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
+        assertLoadsNothing(entityId, SnapshotSelectionCriteria.create(UNBOUNDED, 100), UNBOUNDED);
     }
 
     @Test
     void loadsNothingOutsideSequenceNrRange() {
-        expectNone(id, upTo(7), UNBOUNDED);
-        expectNone(id, LATEST, 7);
+        assertLoadsNothing(entityId, upTo(7), UNBOUNDED);
+        assertLoadsNothing(entityId, LATEST, 7);
     }
 
     @Test
     void loadsLatestSnapshot() {
-        expectSnapshot(LATEST, UNBOUNDED, 5);
+        assertLoadsNthSnapshot(LATEST, UNBOUNDED, 5);
     }
 
     @Test
     void loadsLatestUpToSequenceNr() {
-        expectSnapshot(upTo(13), UNBOUNDED, 3);
-        expectSnapshot(LATEST, 13, 3);
+        assertLoadsNthSnapshot(upTo(13), UNBOUNDED, 3);
+        assertLoadsNthSnapshot(LATEST, 13, 3);
     }
 
     @Test
     void loadsLatestUpToSequenceNrAndTimestamp() {
-        expectSnapshot(upTo(savedSnapshots.get(2)), UNBOUNDED, 3);
-        expectSnapshot(
+        assertLoadsNthSnapshot(upTo(savedSnapshots.get(2)), UNBOUNDED, 3);
+        assertLoadsNthSnapshot(
                 SnapshotSelectionCriteria.create(UNBOUNDED, savedSnapshots.get(2).timestamp()),
                 13,
                 3);
@@ -137,24 +137,24 @@ class SnapshotContractTest {
     void deletesSnapshotBySequenceNr() {
         var eventStreamProbe = new TestKit(node.system);
         node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteSnapshot.class);
-        var metadata = SnapshotMetadata.apply(id, savedSnapshots.get(2).sequenceNr(), 0);
+        var metadata = SnapshotMetadata.apply(entityId, savedSnapshots.get(2).sequenceNr(), 0);
         var delete = new DeleteSnapshot(metadata);
         send(delete);
         eventStreamProbe.expectMsg(TIMEOUT, delete);
         sender.expectMsg(TIMEOUT, new DeleteSnapshotSuccess(metadata));
-        expectSnapshot(upTo(metadata.sequenceNr()), UNBOUNDED, 2);
+        assertLoadsNthSnapshot(upTo(metadata.sequenceNr()), UNBOUNDED, 2);
     }
 
     @Test
     void deletesAllUpToSequenceNrAndTimestamp() {
         var eventStreamProbe = new TestKit(node.system);
         node.system.eventStream().subscribe(eventStreamProbe.getRef(), DeleteSnapshots.class);
-        var delete = new DeleteSnapshots(id, upTo(savedSnapshots.get(2)));
+        var delete = new DeleteSnapshots(entityId, upTo(savedSnapshots.get(2)));
         send(delete);
         eventStreamProbe.expectMsg(TIMEOUT, delete);
         sender.expectMsg(TIMEOUT, new DeleteSnapshotsSuccess(upTo(savedSnapshots.get(2))));
-        expectNone(id, upTo(savedSnapshots.get(2)), UNBOUNDED);
-        expectSnapshot(upTo(savedSnapshots.get(3)), UNBOUNDED, 4);
+        assertLoadsNothing(entityId, upTo(savedSnapshots.get(2)), UNBOUNDED);
+        assertLoadsNthSnapshot(upTo(savedSnapshots.get(3)), UNBOUNDED, 4);
     }
 
     @Test
@@ -162,9 +162,9 @@ class SnapshotContractTest {
         var fourth = savedSnapshots.get(3);
         var criteria =
                 SnapshotSelectionCriteria.create(fourth.sequenceNr(), fourth.timestamp() - 1);
-        send(new DeleteSnapshots(id, criteria));
+        send(new DeleteSnapshots(entityId, criteria));
         sender.expectMsg(TIMEOUT, new DeleteSnapshotsSuccess(criteria));
-        expectSnapshot(upTo(fourth), UNBOUNDED, 4);
+        assertLoadsNthSnapshot(upTo(fourth), UNBOUNDED, 4);
     }
 
     @Test
@@ -178,21 +178,21 @@ class SnapshotContractTest {
     }
 
     private SelectedSnapshot load(SnapshotSelectionCriteria criteria) {
-        send(new LoadSnapshot(id, criteria, UNBOUNDED));
+        send(new LoadSnapshot(entityId, criteria, UNBOUNDED));
         return sender.expectMsgClass(TIMEOUT, LoadSnapshotResult.class).snapshot().get();
     }
 
     @Test
     void savesLargeSnapshot() {
         var largeSnapshot = "0".repeat(1 << 20);
-        save(SnapshotMetadata.apply(id, 100), largeSnapshot);
+        save(SnapshotMetadata.apply(entityId, 100), largeSnapshot);
         assertThat(load(LATEST).snapshot()).isEqualTo(largeSnapshot);
     }
 
     @Test
     void serializesSnapshots() {
         org.apache.pekko.actor.typed.ActorRef<String> ref = Adapter.toTyped(sender.getRef());
-        save(SnapshotMetadata.apply(id, 100), new ActorRefEvent(ref));
+        save(SnapshotMetadata.apply(entityId, 100), new ActorRefEvent(ref));
         assertThat(load(LATEST).snapshot()).isEqualTo(new ActorRefEvent(ref));
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -30,34 +30,34 @@ class StalledLeaderDiskTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
     private static final int DISK_BYTES = 64 << 20;
-    private static final int ENTRIES_TO_FORCE_COMMIT = 300;
+    private static final int ENTRIES_TO_FORCE_STORE_WRITE = 300;
 
     @TempDir Path directory;
 
-    private final Deque<Path> disks = new ArrayDeque<>();
+    private final Deque<Path> mountPoints = new ArrayDeque<>();
 
     @Test
     void leadershipMovesAndWritesContinueWhenLeaderDiskStalls() throws Exception {
         try (var voters = TestVoters.createUnstarted(directory, 3, settings -> settings)) {
             for (var name : voters.names()) {
-                mount(voters, name);
-                voters.start(name);
+                mountLoopDisk(voters, name);
+                voters.startVoter(name);
             }
-            long eventCount = write(voters, voters.awaitLeader(), 0);
+            long eventCount = appendNextEvent(voters, voters.awaitLeader(), 0);
             var stalledVoter = voters.awaitLeader();
             var healthyVoters =
                     voters.names().stream().filter(name -> !name.equals(stalledVoter)).toList();
 
             freeze(voters, stalledVoter);
             try {
-                eventCount = write(voters, healthyVoters.getFirst(), eventCount);
+                eventCount = appendNextEvent(voters, healthyVoters.getFirst(), eventCount);
                 await().atMost(TIMEOUT)
                         .untilAsserted(() ->
                                 assertThat(voters.journal(healthyVoters.getFirst()).leader())
                                         .get()
                                         .isIn(healthyVoters));
-                eventCount = write(voters, healthyVoters.getLast(), eventCount);
-                eventCount = write(voters, stalledVoter, eventCount);
+                eventCount = appendNextEvent(voters, healthyVoters.getLast(), eventCount);
+                eventCount = appendNextEvent(voters, stalledVoter, eventCount);
                 await().atMost(TIMEOUT)
                         .until(() -> voters.journal(stalledVoter).voterProblem().isPresent());
                 assertThat(voters.journal(stalledVoter).voterProblem())
@@ -68,7 +68,7 @@ class StalledLeaderDiskTest {
                 thaw(voters, stalledVoter);
             }
 
-            eventCount = write(voters, stalledVoter, eventCount);
+            eventCount = appendNextEvent(voters, stalledVoter, eventCount);
             long expectedOffset = eventCount;
             for (var name : voters.names()) {
                 await().atMost(TIMEOUT)
@@ -93,27 +93,27 @@ class StalledLeaderDiskTest {
                                 settings.withElectionTimeouts(
                                         Duration.ofSeconds(3), Duration.ofSeconds(5)))) {
             for (var name : voters.names()) {
-                mount(voters, name);
-                var log = Files.createDirectories(voters.directory(name).resolve("raft"));
-                run("mount", "-t", "tmpfs", "belay-test", log.toString());
-                disks.addFirst(log);
-                voters.start(name);
+                mountLoopDisk(voters, name);
+                var logDirectory = Files.createDirectories(voters.directory(name).resolve("raft"));
+                run("mount", "-t", "tmpfs", "belay-test", logDirectory.toString());
+                mountPoints.addFirst(logDirectory);
+                voters.startVoter(name);
             }
-            write(voters, voters.awaitLeader(), 0);
+            appendNextEvent(voters, voters.awaitLeader(), 0);
             var stalledVoter = voters.awaitLeader();
             var follower = voters.anyJournalExcept(stalledVoter);
 
             freeze(voters, stalledVoter);
             try {
-                for (int i = 0; i < ENTRIES_TO_FORCE_COMMIT; i++) {
-                    var _ = voters.journal(stalledVoter).append(event("vm|" + i, 1, "x"));
+                for (int i = 0; i < ENTRIES_TO_FORCE_STORE_WRITE; i++) {
+                    var _ = voters.journal(stalledVoter).append(appendCommand("vm|" + i, 1, "x"));
                 }
                 await().atMost(TIMEOUT)
-                        .until(() -> follower.newestOffset() == ENTRIES_TO_FORCE_COMMIT + 1);
+                        .until(() -> follower.newestOffset() == ENTRIES_TO_FORCE_STORE_WRITE + 1);
                 assertThat(voters.journal(stalledVoter).newestOffset())
-                        .isLessThan(ENTRIES_TO_FORCE_COMMIT);
+                        .isLessThan(ENTRIES_TO_FORCE_STORE_WRITE);
                 assertThat(voters.journal(stalledVoter).isLeader()).isTrue();
-                assertThat(get(follower.renew(new ServerName("alpha"), new Incarnation(1))))
+                assertThat(awaitResult(follower.renew(new ServerName("alpha"), new Incarnation(1))))
                         .isNotNull();
             } finally {
                 thaw(voters, stalledVoter);
@@ -123,17 +123,17 @@ class StalledLeaderDiskTest {
     }
 
     /** Appends the next event, retrying while the outcome is unknown. */
-    private static long write(TestVoters voters, String name, long eventCount) {
-        var command = event("vm|a", eventCount + 1, "x");
+    private static long appendNextEvent(TestVoters voters, String name, long eventCount) {
+        var command = appendCommand("vm|a", eventCount + 1, "x");
         var successReplies =
                 List.of(new JournalReply.Done(), new JournalReply.Conflict(eventCount + 1));
         await().atMost(TIMEOUT)
                 .ignoreExceptionsInstanceOf(JournalException.OutcomeUnknown.class)
-                .until(() -> successReplies.contains(get(voters.journal(name).append(command))));
+                .until(() -> successReplies.contains(awaitResult(voters.journal(name).append(command))));
         return eventCount + 1;
     }
 
-    private void mount(TestVoters voters, String name) throws Exception {
+    private void mountLoopDisk(TestVoters voters, String name) throws Exception {
         var image = directory.resolve(name + ".img");
         try (var file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(DISK_BYTES);
@@ -141,7 +141,7 @@ class StalledLeaderDiskTest {
         run("mkfs.ext4", "-q", image.toString());
         var disk = Files.createDirectories(voters.directory(name));
         run("mount", "-o", "loop", image.toString(), disk.toString());
-        disks.addFirst(disk);
+        mountPoints.addFirst(disk);
     }
 
     private static void freeze(TestVoters voters, String name) throws Exception {
@@ -154,7 +154,7 @@ class StalledLeaderDiskTest {
 
     @AfterEach
     void cleanUp() throws Exception {
-        for (var disk : disks) {
+        for (var disk : mountPoints) {
             // Unmount lazily, because a closed voter may still have a file open.
             run("umount", "--lazy", disk.toString());
         }

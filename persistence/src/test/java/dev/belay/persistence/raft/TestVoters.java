@@ -31,8 +31,8 @@ public final class TestVoters implements AutoCloseable {
     private static final Set<Integer> ALLOCATED_PORTS = ConcurrentHashMap.newKeySet();
 
     private final Path directory;
-    private final UnaryOperator<JournalSettings> customizer;
-    private final Map<String, String> voters;
+    private final UnaryOperator<JournalSettings> settingsCustomizer;
+    private final Map<String, String> addresses;
     private final Map<String, RaftJournal> journals = new ConcurrentSkipListMap<>();
     final List<String> fatalErrors = new CopyOnWriteArrayList<>();
 
@@ -42,40 +42,40 @@ public final class TestVoters implements AutoCloseable {
     final List<String> rolledBackNodes = new CopyOnWriteArrayList<>();
 
     private TestVoters(
-            Path directory, Map<String, String> voters, UnaryOperator<JournalSettings> customizer) {
+            Path directory, Map<String, String> addresses, UnaryOperator<JournalSettings> settingsCustomizer) {
         this.directory = directory;
-        this.customizer = customizer;
-        this.voters = voters;
+        this.settingsCustomizer = settingsCustomizer;
+        this.addresses = addresses;
     }
 
     private static Map<String, String> loopbackAddresses(int count) {
-        var voters = new LinkedHashMap<String, String>();
+        var addresses = new LinkedHashMap<String, String>();
         var ports = freePorts(count);
         for (int i = 0; i < count; i++) {
-            voters.put(String.valueOf((char) ('a' + i)), "127.0.0.1:" + ports.get(i));
+            addresses.put(String.valueOf((char) ('a' + i)), "127.0.0.1:" + ports.get(i));
         }
-        return voters;
+        return addresses;
     }
 
     static TestVoters start(Path directory, int count) {
         return start(directory, count, UnaryOperator.identity());
     }
 
-    static TestVoters start(Path directory, int count, UnaryOperator<JournalSettings> customizer) {
-        var testVoters = new TestVoters(directory, loopbackAddresses(count), customizer);
-        testVoters.voters.keySet().forEach(testVoters::start);
+    static TestVoters start(Path directory, int count, UnaryOperator<JournalSettings> settingsCustomizer) {
+        var testVoters = new TestVoters(directory, loopbackAddresses(count), settingsCustomizer);
+        testVoters.addresses.keySet().forEach(testVoters::startVoter);
         return testVoters;
     }
 
     public static TestVoters createUnstarted(
-            Path directory, int count, UnaryOperator<JournalSettings> customizer) {
-        return new TestVoters(directory, loopbackAddresses(count), customizer);
+            Path directory, int count, UnaryOperator<JournalSettings> settingsCustomizer) {
+        return new TestVoters(directory, loopbackAddresses(count), settingsCustomizer);
     }
 
     /** Creates voters with the given addresses, without starting them. */
-    static TestVoters withAddresses(
-            Path directory, Map<String, String> voters, UnaryOperator<JournalSettings> customizer) {
-        return new TestVoters(directory, voters, customizer);
+    static TestVoters createUnstartedAt(
+            Path directory, Map<String, String> addresses, UnaryOperator<JournalSettings> settingsCustomizer) {
+        return new TestVoters(directory, addresses, settingsCustomizer);
     }
 
     /**
@@ -103,8 +103,8 @@ public final class TestVoters implements AutoCloseable {
 
     public JournalSettings settings(String name) {
         // On a busy build machine, an election may take longer than the default request timeout.
-        return customizer.apply(
-                JournalSettings.of(name, voters, directory(name))
+        return settingsCustomizer.apply(
+                JournalSettings.of(name, addresses, directory(name))
                         .withRequestTimeouts(Duration.ofSeconds(1), Duration.ofSeconds(60)));
     }
 
@@ -112,7 +112,7 @@ public final class TestVoters implements AutoCloseable {
         return directory.resolve(name);
     }
 
-    RaftJournal start(String name) {
+    RaftJournal startVoter(String name) {
         try {
             var journal =
                     RaftJournal.start(
@@ -127,7 +127,7 @@ public final class TestVoters implements AutoCloseable {
         }
     }
 
-    void stop(String name) {
+    void stopVoter(String name) {
         var journal = journals.remove(name);
         if (journal != null) {
             journal.close();
@@ -152,7 +152,7 @@ public final class TestVoters implements AutoCloseable {
     }
 
     List<String> names() {
-        return List.copyOf(voters.keySet());
+        return List.copyOf(addresses.keySet());
     }
 
     List<String> runningNames() {
@@ -182,7 +182,7 @@ public final class TestVoters implements AutoCloseable {
                 .until(() -> {
                     journals.values().stream()
                             .filter(leader -> leader.leaderCandidates().contains(name))
-                            .forEach(leader -> get(leader.transferLeadership(name)));
+                            .forEach(leader -> awaitResult(leader.transferLeadership(name)));
                     return journals.values().stream()
                             .allMatch(journal -> journal.leader().equals(Optional.of(name)));
                 });
@@ -196,7 +196,7 @@ public final class TestVoters implements AutoCloseable {
                 .getValue();
     }
 
-    static <T> T get(CompletionStage<T> stage) {
+    static <T> T awaitResult(CompletionStage<T> stage) {
         try {
             return stage.toCompletableFuture().get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (java.util.concurrent.ExecutionException e) {
@@ -208,17 +208,17 @@ public final class TestVoters implements AutoCloseable {
         }
     }
 
-    static Command.Append event(String id, long sequenceNr, String text) {
-        return event(id, sequenceNr, text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
+    static Command.Append appendCommand(String persistenceId, long sequenceNr, String text) {
+        return appendCommand(persistenceId, sequenceNr, text.getBytes(java.nio.charset.StandardCharsets.UTF_8));
     }
 
-    public static Command.Append event(String id, long sequenceNr, byte[] bytes) {
+    public static Command.Append appendCommand(String persistenceId, long sequenceNr, byte[] bytes) {
         return new Command.Append(
-                id, "writer", true, List.of(new StoredEvent(sequenceNr, bytes)), List.of());
+                persistenceId, "writer", true, List.of(new StoredEvent(sequenceNr, bytes)), List.of());
     }
 
-    static List<String> readEventTexts(RaftJournal journal, String id) {
-        return get(journal.events(new Query.Events(id, 1, Long.MAX_VALUE, 100_000, 1 << 24)))
+    static List<String> readEventTexts(RaftJournal journal, String persistenceId) {
+        return awaitResult(journal.events(new Query.Events(persistenceId, 1, Long.MAX_VALUE, 100_000, 1 << 24)))
                 .stream()
                 .map(event -> new String(event.bytes(), java.nio.charset.StandardCharsets.UTF_8))
                 .toList();

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -19,16 +19,16 @@ class TornLogTest {
     @TempDir Path directory;
 
     @Test
-    void reportsRecoveryStepsAndCatchesUpAfterReadmission() throws Exception {
+    void voterWithTornLogFailsToStartAndCatchesUpOnceReadmitted() throws Exception {
         try (var voters = TestVoters.start(directory, 3)) {
             for (int i = 1; i <= 5; i++) {
-                get(voters.journal("a").append(event("vm|a", i, new byte[5_000])));
+                awaitResult(voters.journal("a").append(appendCommand("vm|a", i, new byte[5_000])));
             }
-            awaitCaughtUp(voters, 5);
-            voters.stop("c");
+            awaitVoterCAtOffset(voters, 5);
+            voters.stopVoter("c");
             corruptLogTail(voters.directory("c"));
 
-            assertThatThrownBy(() -> voters.start("c"))
+            assertThatThrownBy(() -> voters.startVoter("c"))
                     .hasRootCauseInstanceOf(ChecksumException.class);
             assertThat(voters.dataLossErrors)
                     .singleElement()
@@ -37,31 +37,31 @@ class TornLogTest {
             assertThat(voters.fatalErrors).isEmpty();
 
             Files.move(voters.directory("c"), directory.resolve("kept"));
-            get(voters.journal("a").readmit("c"));
-            voters.start("c");
-            get(voters.journal("a").append(event("vm|a", 6, "x")));
-            awaitCaughtUp(voters, 6);
+            awaitResult(voters.journal("a").readmit("c"));
+            voters.startVoter("c");
+            awaitResult(voters.journal("a").append(appendCommand("vm|a", 6, "x")));
+            awaitVoterCAtOffset(voters, 6);
         }
     }
 
-    private static void awaitCaughtUp(TestVoters voters, long offset) {
+    private static void awaitVoterCAtOffset(TestVoters voters, long offset) {
         await().atMost(TestVoters.TIMEOUT)
                 .until(() -> voters.journal("c").newestOffset() == offset);
     }
 
     private static void corruptLogTail(Path voterDirectory) throws IOException {
         try (var files = Files.walk(voterDirectory)) {
-            var log =
+            var logFile =
                     files.filter(file -> file.getFileName().toString().startsWith("log_inprogress"))
                             .findFirst()
                             .orElseThrow();
-            var bytes = Files.readAllBytes(log);
+            var bytes = Files.readAllBytes(logFile);
             int end = bytes.length;
             while (bytes[end - 1] == 0) {
                 end--;
             }
             Arrays.fill(bytes, end - 40, end - 20, (byte) 7);
-            Files.write(log, bytes);
+            Files.write(logFile, bytes);
         }
     }
 }

@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -41,29 +41,29 @@ class VoterChangeTest {
     @Test
     void toleratesOneFailureAfterGrowingFromOneToThreeVoters() {
         try (var voters = createVoters("a", "b.2", "c.3")) {
-            voters.start("a");
-            write(voters.journal("a"), 1);
-            voters.start("b.2");
+            voters.startVoter("a");
+            appendEvent(voters.journal("a"), 1);
+            voters.startVoter("b.2");
             // A group of two tolerates no failure, so "b.2" is not added until "c.3" is running
             // too.
             requestVoterChange(voters, "a", "b.2", "c.3");
-            assertThat(voterIds(voters, "a")).containsExactly("a");
+            assertThat(voterIdsSeenBy(voters, "a")).containsExactly("a");
             assertThat(voters.journal("a").isOnlyVoter("a")).isTrue();
 
-            voters.start("c.3");
-            awaitVoters(voters, "a", "b.2", "c.3");
-            write(voters.journal("a"), 2);
+            voters.startVoter("c.3");
+            changeVotersAndWait(voters, "a", "b.2", "c.3");
+            appendEvent(voters.journal("a"), 2);
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.journal("a").isOnlyVoter("a"));
-            write(voters.journal("c.3"), 3);
+            appendEvent(voters.journal("c.3"), 3);
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> voters.journal("b.2").newestOffset() == 3);
-            voters.stop("a");
+            voters.stopVoter("a");
 
-            write(voters.journal("b.2"), 4);
+            appendEvent(voters.journal("b.2"), 4);
             assertThat(readEventTexts(voters.journal("c.3"), "vm|a"))
                     .containsExactly("e1", "e2", "e3", "e4");
             assertThat(voters.journal("b.2").leader()).get().isIn("b", "c");
-            voters.start("a");
+            voters.startVoter("a");
             await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("a").newestOffset() == 4);
             assertThat(voters.fatalErrors).isEmpty();
             assertThat(voters.dataLossErrors).isEmpty();
@@ -73,18 +73,18 @@ class VoterChangeTest {
     @Test
     void toleratesTwoFailuresAfterGrowingFromThreeToFiveVoters() {
         try (var voters = createVoters("a", "b.2", "c.3", "d.4", "e.5")) {
-            voters.names().forEach(voters::start);
-            awaitVoters(voters, "a", "b.2", "c.3");
-            write(voters.journal("a"), 1);
+            voters.names().forEach(voters::startVoter);
+            changeVotersAndWait(voters, "a", "b.2", "c.3");
+            appendEvent(voters.journal("a"), 1);
 
-            awaitVoters(voters, "a", "b.2", "c.3", "d.4", "e.5");
-            voters.stop("a");
-            voters.stop("c.3");
-            write(voters.journal("e.5"), 2);
+            changeVotersAndWait(voters, "a", "b.2", "c.3", "d.4", "e.5");
+            voters.stopVoter("a");
+            voters.stopVoter("c.3");
+            appendEvent(voters.journal("e.5"), 2);
 
-            awaitVoters(voters, "b.2", "d.4", "e.5");
-            voters.stop("e.5");
-            write(voters.journal("d.4"), 3);
+            changeVotersAndWait(voters, "b.2", "d.4", "e.5");
+            voters.stopVoter("e.5");
+            appendEvent(voters.journal("d.4"), 3);
             assertThat(readEventTexts(voters.journal("b.2"), "vm|a"))
                     .containsExactly("e1", "e2", "e3");
             assertThat(voters.fatalErrors).isEmpty();
@@ -95,28 +95,28 @@ class VoterChangeTest {
     void replacesDeadVoterWhileWritesContinue() {
         try (var voters = createVoters("a", "b.2", "c.3", "d.4")) {
             for (var name : List.of("a", "b.2", "c.3")) {
-                voters.start(name);
+                voters.startVoter(name);
             }
-            awaitVoters(voters, "a", "b.2", "c.3");
+            changeVotersAndWait(voters, "a", "b.2", "c.3");
             var stopWriting = new AtomicBoolean();
             var writer =
                     CompletableFuture.supplyAsync(
                             () ->
                                     LongStream.iterate(1, i -> i + 1)
-                                            .peek(i -> write(voters.journal("b.2"), i))
+                                            .peek(i -> appendEvent(voters.journal("b.2"), i))
                                             .filter(_ -> stopWriting.get())
                                             .findFirst()
                                             .orElseThrow(),
                             Thread::startVirtualThread);
 
-            voters.stop("a");
-            voters.start("d.4");
-            awaitVoters(voters, "b.2", "c.3", "d.4");
-            voters.stop("c.3");
+            voters.stopVoter("a");
+            voters.startVoter("d.4");
+            changeVotersAndWait(voters, "b.2", "c.3", "d.4");
+            voters.stopVoter("c.3");
             stopWriting.set(true);
 
-            long lastSequenceNr = get(writer);
-            write(voters.journal("d.4"), lastSequenceNr + 1);
+            long lastSequenceNr = awaitResult(writer);
+            appendEvent(voters.journal("d.4"), lastSequenceNr + 1);
             assertThat(readEventTexts(voters.journal("d.4"), "vm|a"))
                     .hasSize((int) lastSequenceNr + 1);
             assertThat(voters.fatalErrors).isEmpty();
@@ -126,13 +126,13 @@ class VoterChangeTest {
     @Test
     void recoversWhenAllVotersRestartDuringChange() {
         try (var voters = createVoters("a", "b.2", "c.3")) {
-            voters.start("a");
-            write(voters.journal("a"), 1);
+            voters.startVoter("a");
+            appendEvent(voters.journal("a"), 1);
             long eventCount = 1;
             for (int round = 0; round < 6; round++) {
                 for (var name : List.of("a", "b.2", "c.3")) {
                     if (!voters.runningNames().contains(name)) {
-                        voters.start(name);
+                        voters.startVoter(name);
                     }
                 }
                 requestVoterChange(voters, "a", "b.2", "c.3");
@@ -140,13 +140,13 @@ class VoterChangeTest {
                         .pollDelay(Duration.ofMillis(60L * round))
                         .until(() -> true);
                 voters.stopAll();
-                voters.names().forEach(voters::start);
+                voters.names().forEach(voters::startVoter);
                 eventCount++;
-                write(voters.journal("a"), eventCount);
+                appendEvent(voters.journal("a"), eventCount);
             }
-            awaitVoters(voters, "a", "b.2", "c.3");
-            voters.stop("a");
-            write(voters.journal("c.3"), eventCount + 1);
+            changeVotersAndWait(voters, "a", "b.2", "c.3");
+            voters.stopVoter("a");
+            appendEvent(voters.journal("c.3"), eventCount + 1);
             assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).hasSize((int) eventCount + 1);
             assertThat(voters.fatalErrors).isEmpty();
             assertThat(voters.dataLossErrors).isEmpty();
@@ -159,37 +159,37 @@ class VoterChangeTest {
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 30, 100, 300})
-    void laterChangeSucceedsWhenNewVoterDiesWhileBeingAdded(int delayMillis) {
+    void replacesVoterThatDiesWhileBeingAdded(int delayMillis) {
         try (var voters = createVoters("a", "b.2", "c.3", "d.4")) {
-            voters.start("a");
-            voters.start("b.2");
-            voters.start("c.3");
-            write(voters.journal("a"), 1);
+            voters.startVoter("a");
+            voters.startVoter("b.2");
+            voters.startVoter("c.3");
+            appendEvent(voters.journal("a"), 1);
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> {
                         requestVoterChange(voters, "a", "b.2", "c.3");
-                        return voterIds(voters, "a").size() > 1;
+                        return voterIdsSeenBy(voters, "a").size() > 1;
                     });
             requestVoterChange(voters, "a", "b.2", "c.3");
             await().atMost(Duration.ofSeconds(60))
                     .pollDelay(Duration.ofMillis(delayMillis))
                     .until(() -> true);
-            voters.stop("c.3");
-            write(voters.journal("a"), 2);
+            voters.stopVoter("c.3");
+            appendEvent(voters.journal("a"), 2);
 
-            voters.start("d.4");
+            voters.startVoter("d.4");
             await().atMost(TestVoters.TIMEOUT.multipliedBy(2))
                     .pollInterval(POLL_INTERVAL)
                     .until(() -> {
                         for (var errors = voters.fatalErrors; !errors.isEmpty(); ) {
                             var name = errors.removeFirst().split(":")[0];
-                            voters.stop(name);
-                            voters.start(name);
+                            voters.stopVoter(name);
+                            voters.startVoter(name);
                         }
                         requestVoterChange(voters, "a", "b.2", "d.4");
-                        return voterIds(voters, "a").equals(Set.of("a", "b.2", "d.4"));
+                        return voterIdsSeenBy(voters, "a").equals(Set.of("a", "b.2", "d.4"));
                     });
-            write(voters.journal("d.4"), 3);
+            appendEvent(voters.journal("d.4"), 3);
             assertThat(readEventTexts(voters.journal("b.2"), "vm|a"))
                     .containsExactly("e1", "e2", "e3");
         }
@@ -198,12 +198,12 @@ class VoterChangeTest {
     @Test
     void soleLeaderCanBeReplacedByAnotherVoter() {
         try (var voters = createVoters("a", "b.2")) {
-            voters.start("a");
-            write(voters.journal("a"), 1);
-            voters.start("b.2");
-            awaitVoters(voters, "b.2");
-            voters.stop("a");
-            write(voters.journal("b.2"), 2);
+            voters.startVoter("a");
+            appendEvent(voters.journal("a"), 1);
+            voters.startVoter("b.2");
+            changeVotersAndWait(voters, "b.2");
+            voters.stopVoter("a");
+            appendEvent(voters.journal("b.2"), 2);
             assertThat(readEventTexts(voters.journal("b.2"), "vm|a")).containsExactly("e1", "e2");
         }
     }
@@ -212,17 +212,17 @@ class VoterChangeTest {
     @Test
     void wipedVoterCannotRejoinUnderOldId() throws IOException {
         try (var voters = createVoters("a", "b.2", "c.3")) {
-            voters.names().forEach(voters::start);
-            awaitVoters(voters, "a", "b.2", "c.3");
-            write(voters.journal("a"), 1);
-            voters.stop("b.2");
+            voters.names().forEach(voters::startVoter);
+            changeVotersAndWait(voters, "a", "b.2", "c.3");
+            appendEvent(voters.journal("a"), 1);
+            voters.stopVoter("b.2");
             DirectoryTrees.delete(voters.directory("b.2"));
 
-            voters.start("b.2");
+            voters.startVoter("b.2");
 
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
             assertThat(voters.dataLossErrors.getFirst()).contains("belay join --instead-of b");
-            write(voters.journal("a"), 2);
+            appendEvent(voters.journal("a"), 2);
         }
     }
 
@@ -231,7 +231,7 @@ class VoterChangeTest {
         for (int i = 0; i < ids.length; i++) {
             addresses.put(ids[i], "127.0.0.1:" + ports.get(i));
         }
-        return TestVoters.withAddresses(
+        return TestVoters.createUnstartedAt(
                 directory,
                 addresses,
                 settings ->
@@ -253,18 +253,18 @@ class VoterChangeTest {
         }
     }
 
-    private void awaitVoters(TestVoters voters, String... ids) {
+    private void changeVotersAndWait(TestVoters voters, String... ids) {
         await().atMost(TestVoters.TIMEOUT)
                 .pollInterval(POLL_INTERVAL)
                 .until(() -> {
                     requestVoterChange(voters, ids);
                     return voters.runningNames().stream()
                             .filter(Set.of(ids)::contains)
-                            .allMatch(name -> voterIds(voters, name).equals(Set.of(ids)));
+                            .allMatch(name -> voterIdsSeenBy(voters, name).equals(Set.of(ids)));
                 });
     }
 
-    private static Set<String> voterIds(TestVoters voters, String name) {
+    private static Set<String> voterIdsSeenBy(TestVoters voters, String name) {
         try {
             return voters.journal(name).voterIds().stream().collect(Collectors.toSet());
         } catch (IOException _) {
@@ -272,8 +272,8 @@ class VoterChangeTest {
         }
     }
 
-    private static void write(RaftJournal journal, long sequenceNr) {
-        assertThat(get(journal.append(event("vm|a", sequenceNr, "e" + sequenceNr))))
+    private static void appendEvent(RaftJournal journal, long sequenceNr) {
+        assertThat(awaitResult(journal.append(appendCommand("vm|a", sequenceNr, "e" + sequenceNr))))
                 .isIn(new JournalReply.Done(), new JournalReply.Conflict(sequenceNr));
     }
 }

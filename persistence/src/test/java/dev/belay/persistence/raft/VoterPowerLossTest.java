@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -55,7 +55,7 @@ class VoterPowerLossTest {
 
     private static FileChannel lockFile;
 
-    private volatile boolean isUp;
+    private volatile boolean isVoterUp;
 
     /** The latest "status OFFSET LEADER" line printed by the {@link VoterProcess}. */
     private volatile String lastStatusLine = "";
@@ -72,28 +72,28 @@ class VoterPowerLossTest {
         createBridge();
         powerOn();
         try (var voters =
-                TestVoters.withAddresses(directory, Map.copyOf(addresses), settings -> settings)) {
-            voters.start("a");
-            voters.start("b");
-            start(voters);
+                TestVoters.createUnstartedAt(directory, Map.copyOf(addresses), settings -> settings)) {
+            voters.startVoter("a");
+            voters.startVoter("b");
+            startVoterProcess(voters);
             await().atMost(STARTUP_TIMEOUT).until(() -> lastStatusLine.startsWith("status 0 "));
             long eventCount = 0;
             for (int i = 0; i < POWER_CUTS; i++) {
-                eventCount = write(voters, eventCount);
+                eventCount = appendEvent(voters, eventCount);
                 awaitCaughtUp(eventCount, STARTUP_TIMEOUT);
                 powerOff();
                 eventCount = writeDuringOutage(voters, eventCount);
                 powerOn();
-                start(voters);
-                await().atMost(STARTUP_TIMEOUT).until(() -> isUp);
+                startVoterProcess(voters);
+                await().atMost(STARTUP_TIMEOUT).until(() -> isVoterUp);
                 awaitCaughtUp(eventCount, CATCH_UP_TIMEOUT);
             }
             assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
-    private static long write(TestVoters voters, long eventCount) {
-        assertThat(get(voters.journal("a").append(event("vm|a", eventCount + 1, "x"))))
+    private static long appendEvent(TestVoters voters, long eventCount) {
+        assertThat(awaitResult(voters.journal("a").append(appendCommand("vm|a", eventCount + 1, "x"))))
                 .isEqualTo(new JournalReply.Done());
         return eventCount + 1;
     }
@@ -101,22 +101,22 @@ class VoterPowerLossTest {
     private static long writeDuringOutage(TestVoters voters, long eventCount)
             throws InterruptedException {
         long deadline = System.nanoTime() + OUTAGE_DURATION.toNanos();
-        long lastSequenceNr = eventCount;
+        long newEventCount = eventCount;
         while (System.nanoTime() < deadline) {
-            lastSequenceNr = write(voters, lastSequenceNr);
+            newEventCount = appendEvent(voters, newEventCount);
             Thread.sleep(200);
         }
-        return lastSequenceNr;
+        return newEventCount;
     }
 
-    private void awaitCaughtUp(long offset, Duration timeout) {
+    private void awaitCaughtUp(long eventCount, Duration timeout) {
         await().atMost(timeout)
                 .untilAsserted(
-                        () -> assertThat(lastStatusLine).matches("status " + offset + " [abc]"));
+                        () -> assertThat(lastStatusLine).matches("status " + eventCount + " [abc]"));
     }
 
-    private void start(TestVoters voters) throws Exception {
-        isUp = false;
+    private void startVoterProcess(TestVoters voters) throws Exception {
+        isVoterUp = false;
         lastStatusLine = "";
         voterProcess =
                 Optional.of(
@@ -130,8 +130,8 @@ class VoterPowerLossTest {
     }
 
     private void onOutputLine(String line) {
-        if (line.equals(VoterProcess.UP)) {
-            isUp = true;
+        if (line.equals(VoterProcess.STARTED_LINE)) {
+            isVoterUp = true;
         } else if (line.startsWith("status ")) {
             lastStatusLine = line;
         }

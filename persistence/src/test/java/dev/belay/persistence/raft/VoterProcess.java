@@ -34,7 +34,7 @@ import java.util.stream.Collectors;
  */
 final class VoterProcess {
     /** Printed once the journal has started. */
-    static final String UP = "up";
+    static final String STARTED_LINE = "up";
 
     private static final String CHANGE_PREFIX = "change ";
 
@@ -101,7 +101,7 @@ final class VoterProcess {
                             System.out.flush();
                             Runtime.getRuntime().halt(3);
                         });
-        System.out.println(UP);
+        System.out.println(STARTED_LINE);
         var timer = Executors.newSingleThreadScheduledExecutor();
         var lastStatus = new AtomicReference<>("");
         var _ =
@@ -123,7 +123,7 @@ final class VoterProcess {
                     }
                     var _ =
                             timer.scheduleAtFixedRate(
-                                    () -> renew(journal, line), 0, 20, TimeUnit.MILLISECONDS);
+                                    () -> renewLease(journal, line), 0, 20, TimeUnit.MILLISECONDS);
                 });
         Runtime.getRuntime().halt(0);
     }
@@ -154,7 +154,7 @@ final class VoterProcess {
         }
     }
 
-    private static void renew(RaftJournal journal, String server) {
+    private static void renewLease(RaftJournal journal, String server) {
         long requestNanos = System.nanoTime();
         System.out.println("request " + requestNanos);
         var _ =

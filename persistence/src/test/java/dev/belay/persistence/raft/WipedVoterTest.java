@@ -1,7 +1,7 @@
 package dev.belay.persistence.raft;
 
-import static dev.belay.persistence.raft.TestVoters.event;
-import static dev.belay.persistence.raft.TestVoters.get;
+import static dev.belay.persistence.raft.TestVoters.appendCommand;
+import static dev.belay.persistence.raft.TestVoters.awaitResult;
 import static dev.belay.persistence.raft.TestVoters.readEventTexts;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -35,21 +35,21 @@ class WipedVoterTest {
     void wipedVoterDoesNotVoteAndOthersContinue() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
-            write(voters.journal("a"), 1);
+            appendEvent(voters.journal("a"), 1);
             wipe(voters, "b");
 
-            voters.start("b");
+            voters.startVoter("b");
 
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
             assertThat(voters.dataLossErrors.getFirst())
                     .contains("voter b", voters.directory("b").toString())
                     .contains("belay server readmit b");
-            write(voters.journal("a"), 2);
+            appendEvent(voters.journal("a"), 2);
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
             assertThat(
                             voters.directory("b")
                                     .resolve("raft")
-                                    .resolve(RatisConfig.GROUP.getUuid() + ""))
+                                    .resolve(RatisConfig.GROUP_ID.getUuid() + ""))
                     .doesNotExist();
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -63,16 +63,16 @@ class WipedVoterTest {
     void wipedVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
-            voters.stop("c");
-            write(voters.journal("a"), 1);
-            voters.stop("a");
+            voters.stopVoter("c");
+            appendEvent(voters.journal("a"), 1);
+            voters.stopVoter("a");
             wipe(voters, "b");
-            voters.start("b");
-            voters.start("c");
+            voters.startVoter("b");
+            voters.startVoter("c");
 
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
             assertThat(voters.journal("c").isLeader()).isFalse();
-            voters.start("a");
+            voters.startVoter("a");
 
             assertThat(readEventTexts(voters.journal("a"), "vm|a")).containsExactly("e1");
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1");
@@ -87,21 +87,21 @@ class WipedVoterTest {
     void detectsWipedVoterWhilePeersRebuildTheirStores() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
-            voters.stop("c");
-            write(voters.journal("a"), 1);
+            voters.stopVoter("c");
+            appendEvent(voters.journal("a"), 1);
             voters.stopAll();
             wipe(voters, "b");
             DirectoryTrees.delete(voters.directory("a").resolve("store"));
             DirectoryTrees.delete(voters.directory("c").resolve("store"));
 
-            voters.names().reversed().forEach(voters::start);
+            voters.names().reversed().forEach(voters::startVoter);
 
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
             assertThat(readEventTexts(voters.journal("a"), "vm|a")).containsExactly("e1");
             assertThat(
                             voters.directory("b")
                                     .resolve("raft")
-                                    .resolve(RatisConfig.GROUP.getUuid() + ""))
+                                    .resolve(RatisConfig.GROUP_ID.getUuid() + ""))
                     .doesNotExist();
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -111,15 +111,15 @@ class WipedVoterTest {
     void allVotersRecoverAfterPowerCut() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
-            write(voters.journal("a"), 1);
+            appendEvent(voters.journal("a"), 1);
             voters.stopAll();
             for (var name : voters.names()) {
                 DirectoryTrees.delete(voters.directory(name).resolve("store"));
             }
 
-            voters.names().forEach(voters::start);
+            voters.names().forEach(voters::startVoter);
 
-            write(voters.journal("b"), 2);
+            appendEvent(voters.journal("b"), 2);
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
             assertThat(voters.dataLossErrors).isEmpty();
         }
@@ -130,25 +130,25 @@ class WipedVoterTest {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
             for (int i = 1; i <= 30; i++) {
-                write(voters.journal("a"), i);
+                appendEvent(voters.journal("a"), i);
             }
             wipe(voters, "b");
-            get(voters.journal("c").readmit("b"));
-            write(voters.journal("a"), 31);
+            awaitResult(voters.journal("c").readmit("b"));
+            appendEvent(voters.journal("a"), 31);
 
-            var restartedVoter = voters.start("b");
+            var restartedVoter = voters.startVoter("b");
 
             await().atMost(TestVoters.TIMEOUT).until(() -> restartedVoter.newestOffset() == 31);
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> !Files.exists(voters.directory("b").resolve("begins-anew")));
-            voters.stop("a");
-            write(restartedVoter, 32);
+            voters.stopVoter("a");
+            appendEvent(restartedVoter, 32);
             assertThat(readEventTexts(restartedVoter, "vm|a")).hasSize(32).endsWith("e31", "e32");
 
             // A second wipe is detected too.
-            voters.start("a");
+            voters.startVoter("a");
             wipe(voters, "b");
-            voters.start("b");
+            voters.startVoter("b");
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.dataLossErrors.isEmpty());
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -167,20 +167,20 @@ class WipedVoterTest {
                                                 settings.attemptTimeout(), Duration.ofSeconds(3))
                                         : settings)) {
             awaitAllRegistered(voters);
-            write(voters.journal("a"), 1);
+            appendEvent(voters.journal("a"), 1);
             wipe(voters, "b");
-            get(voters.journal("a").readmit("b"));
-            voters.stop("a");
+            awaitResult(voters.journal("a").readmit("b"));
+            voters.stopVoter("a");
             // Voter b is readmitted but not a member yet, so b and c do not form a majority.
-            voters.start("b");
-            assertThatThrownBy(() -> write(voters.journal("c"), 2))
+            voters.startVoter("b");
+            assertThatThrownBy(() -> appendEvent(voters.journal("c"), 2))
                     .isInstanceOf(JournalException.OutcomeUnknown.class);
-            voters.stop("b");
-            voters.start("b");
+            voters.stopVoter("b");
+            voters.startVoter("b");
             assertThat(voters.journal("c").isLeader()).isFalse();
             assertThat(voters.journal("b").isLeader()).isFalse();
 
-            voters.start("a");
+            voters.startVoter("a");
 
             await().atMost(TestVoters.TIMEOUT)
                     .until(() -> !readEventTexts(voters.journal("a"), "vm|a").isEmpty());
@@ -193,12 +193,12 @@ class WipedVoterTest {
     void refusesToReadmitIntactOrUnknownVoter() {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
-            assertThatThrownBy(() -> get(voters.journal("a").readmit("b")))
+            assertThatThrownBy(() -> awaitResult(voters.journal("a").readmit("b")))
                     .isInstanceOf(JournalException.Refused.class)
                     .hasMessageContaining("still has its copy");
-            assertThatThrownBy(() -> get(voters.journal("a").readmit("unknown")))
+            assertThatThrownBy(() -> awaitResult(voters.journal("a").readmit("unknown")))
                     .isInstanceOf(JournalException.Refused.class);
-            write(voters.journal("b"), 1);
+            appendEvent(voters.journal("b"), 1);
         }
     }
 
@@ -210,9 +210,9 @@ class WipedVoterTest {
     void readmittedVoterWithIntactDataRejoins() throws IOException {
         try (var voters = TestVoters.start(directory, 3)) {
             awaitAllRegistered(voters);
-            write(voters.journal("a"), 1);
-            voters.stop("b");
-            get(voters.journal("a").readmit("b"));
+            appendEvent(voters.journal("a"), 1);
+            voters.stopVoter("b");
+            awaitResult(voters.journal("a").readmit("b"));
             assertThat(voters.journal("a").voterIds()).containsExactlyInAnyOrder("a", "c");
 
             var listener = new RemovalListener();
@@ -221,7 +221,7 @@ class WipedVoterTest {
                 await().atMost(TestVoters.TIMEOUT).untilTrue(listener.removed);
             }
             assertThat(voters.directory("b").resolve("was-not-counted")).exists();
-            var restartedVoter = voters.start("b");
+            var restartedVoter = voters.startVoter("b");
 
             // Poll quickly to stop c as early as possible, which is once b is a full member.
             await().pollInterval(Duration.ofMillis(1))
@@ -229,9 +229,9 @@ class WipedVoterTest {
                     .until(() -> voters.journal("a").voterIds().contains("b"));
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(TestVoters.TIMEOUT)
-                    .until(() -> participation(voters.journal("a"), "b") == Participation.TAKEN);
-            voters.stop("c");
-            write(restartedVoter, 2);
+                    .until(() -> participation(voters.journal("a"), "b") == Participation.PARTICIPATED);
+            voters.stopVoter("c");
+            appendEvent(restartedVoter, 2);
             assertThat(readEventTexts(restartedVoter, "vm|a")).containsExactly("e1", "e2");
             assertThat(voters.fatalErrors).isEmpty();
         }
@@ -260,11 +260,11 @@ class WipedVoterTest {
     @Test
     void thirdVoterJoinsClusterFoundedByOtherTwo() {
         try (var voters = TestVoters.createUnstarted(directory, 3, settings -> settings)) {
-            voters.start("a");
-            voters.start("b");
-            write(voters.journal("a"), 1);
+            voters.startVoter("a");
+            voters.startVoter("b");
+            appendEvent(voters.journal("a"), 1);
 
-            var lateVoter = voters.start("c");
+            var lateVoter = voters.startVoter("c");
 
             await().atMost(TestVoters.TIMEOUT).until(() -> lateVoter.newestOffset() == 1);
             assertThat(voters.dataLossErrors).isEmpty();
@@ -278,17 +278,17 @@ class WipedVoterTest {
             Files.createDirectories(
                     voters.directory("c")
                             .resolve("raft")
-                            .resolve(RatisConfig.GROUP.getUuid().toString())
+                            .resolve(RatisConfig.GROUP_ID.getUuid().toString())
                             .resolve("current"));
-            voters.names().forEach(voters::start);
-            write(voters.journal("a"), 1);
+            voters.names().forEach(voters::startVoter);
+            appendEvent(voters.journal("a"), 1);
             await().atMost(TestVoters.TIMEOUT).until(() -> voters.journal("c").newestOffset() == 1);
             assertThat(voters.fatalErrors).isEmpty();
         }
     }
 
-    private static void write(RaftJournal journal, long sequenceNr) {
-        assertThat(get(journal.append(event("vm|a", sequenceNr, "e" + sequenceNr))))
+    private static void appendEvent(RaftJournal journal, long sequenceNr) {
+        assertThat(awaitResult(journal.append(appendCommand("vm|a", sequenceNr, "e" + sequenceNr))))
                 .isEqualTo(new JournalReply.Done());
     }
 
@@ -303,7 +303,7 @@ class WipedVoterTest {
                                                         participation(
                                                                         voters.journal(observer),
                                                                         name)
-                                                                == Participation.TAKEN)));
+                                                                == Participation.PARTICIPATED)));
     }
 
     private static Participation participation(RaftJournal journal, String voter) {
@@ -311,7 +311,7 @@ class WipedVoterTest {
     }
 
     private static void wipe(TestVoters voters, String name) throws IOException {
-        voters.stop(name);
+        voters.stopVoter(name);
         DirectoryTrees.delete(voters.directory(name));
     }
 }

@@ -18,13 +18,13 @@ import java.util.Optional;
  * server. Every server is tested once a month, with at most one drill per day.
  *
  * @param schedule empty if automatic drills are disabled
- * @param scheduledAt when the schedule was set. If that day's start time had already passed, the
+ * @param scheduleSetAt when the schedule was set. If that day's start time had already passed, the
  *     first drill waits for the next day.
  * @param lastDrills the latest drill of each server, including manual drills
  */
 public record DrillPlan(
-        @WireName("monthly") Optional<TimeOfDay> schedule,
-        @WireName("since") Instant scheduledAt,
+        @WireName("monthly") Optional<Schedule> schedule,
+        @WireName("since") Instant scheduleSetAt,
         @WireName("last") List<LastDrill> lastDrills) {
     public static final DrillPlan EMPTY = new DrillPlan(Optional.empty(), Instant.EPOCH, List.of());
 
@@ -40,7 +40,7 @@ public record DrillPlan(
      * @param zone a time zone ID such as Europe/Berlin
      * @param allowPowerOff whether fence agents may actually power servers off
      */
-    public record TimeOfDay(
+    public record Schedule(
             int hour, int minute, String zone, @WireName("mayBeOff") boolean allowPowerOff) {
         boolean hasValidTime() {
             try {
@@ -129,9 +129,9 @@ public record DrillPlan(
      * window has closed or a drill has already run in it.
      */
     private Optional<ZonedDateTime> currentWindowStart(Instant now) {
-        return schedule.map(time -> time.latestOccurrence(now))
+        return schedule.map(dailySchedule -> dailySchedule.latestOccurrence(now))
                 .filter(windowStart -> now.isBefore(windowStart.toInstant().plus(START_WINDOW)))
-                .filter(windowStart -> !windowStart.toInstant().isBefore(scheduledAt))
+                .filter(windowStart -> !windowStart.toInstant().isBefore(scheduleSetAt))
                 .filter(windowStart ->
                         lastDrills.stream()
                                 .map(LastDrill::at)
@@ -157,8 +157,8 @@ public record DrillPlan(
 
     /** Returns whether enough of today's window remains to retry a drill that cannot start now. */
     public boolean canPostpone(Instant now) {
-        return schedule.filter(time ->
-                        now.isBefore(time.latestOccurrence(now).toInstant().plus(MAX_POSTPONEMENT)))
+        return schedule.filter(dailySchedule ->
+                        now.isBefore(dailySchedule.latestOccurrence(now).toInstant().plus(MAX_POSTPONEMENT)))
                 .isPresent();
     }
 }

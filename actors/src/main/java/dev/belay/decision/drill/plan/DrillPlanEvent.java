@@ -1,6 +1,6 @@
 package dev.belay.decision.drill.plan;
 
-import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Schedule;
 import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.ServerName;
@@ -15,7 +15,7 @@ public sealed interface DrillPlanEvent extends JournalEvent {
      *
      * @param schedule empty if automatic drills were disabled
      */
-    record DrillsPlanned(Instant at, @WireName("monthly") Optional<TimeOfDay> schedule)
+    record DrillsPlanned(Instant at, @WireName("monthly") Optional<Schedule> schedule)
             implements DrillPlanEvent {}
 
     /** A node started the scheduled drill of this server. */

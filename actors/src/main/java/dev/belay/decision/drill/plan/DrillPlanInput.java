@@ -1,6 +1,6 @@
 package dev.belay.decision.drill.plan;
 
-import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Schedule;
 import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
@@ -10,7 +10,7 @@ import java.util.Optional;
 /** A request to schedule or start a failover drill, or to record its result. */
 public sealed interface DrillPlanInput {
     /** Sets the drill schedule, or disables automatic drills if {@code schedule} is empty. */
-    record PlanDrills(@WireName("monthly") Optional<TimeOfDay> schedule)
+    record PlanDrills(@WireName("monthly") Optional<Schedule> schedule)
             implements DrillPlanInput {}
 
     /**

@@ -28,7 +28,7 @@ public final class DrillPlanStateMachine {
             case DrillPlanInput.PlanDrills(var schedule) when schedule.equals(state.schedule()) ->
                     new Ignored<>("schedule unchanged");
             case DrillPlanInput.PlanDrills(var schedule)
-                    when schedule.filter(time -> !time.hasValidTime()).isPresent() ->
+                    when schedule.filter(newSchedule -> !newSchedule.hasValidTime()).isPresent() ->
                     unsupported(
                             "Invalid time of day or unknown time zone '%s'"
                                     .formatted(schedule.get().zone()));
@@ -67,7 +67,7 @@ public final class DrillPlanStateMachine {
     private static DrillPlan withLastDrill(DrillPlan state, LastDrill drill) {
         return new DrillPlan(
                 state.schedule(),
-                state.scheduledAt(),
+                state.scheduleSetAt(),
                 Stream.concat(drillsExcept(state, drill.server()), Stream.of(drill)).toList());
     }
 

@@ -10,7 +10,7 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.ArrayList;
@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 
 /**
  * Determines whether a VM could fail over if its server failed, and explains any obstacle to the
- * user. A {@link RunRight} identifies a replica, which is the VM's process on one server.
+ * user. A {@link ReplicaId} identifies a replica, which is the VM's process on one server.
  */
 final class FailoverCoverage {
     private FailoverCoverage() {}
@@ -29,17 +29,17 @@ final class FailoverCoverage {
      * Returns whether the replica's server responds and has not restarted since the replica
      * started.
      */
-    static boolean isStatusCurrent(RunRight runRight, ClusterView view) {
-        return staleReason(runRight, view).isEmpty();
+    static boolean isStatusCurrent(ReplicaId replicaId, ClusterView view) {
+        return staleReason(replicaId, view).isEmpty();
     }
 
     /**
      * Returns why the replica's recorded status may be stale. The text describes its server, as in
      * "has since restarted".
      */
-    static Optional<String> staleReason(RunRight runRight, ClusterView view) {
-        var server = view.server(runRight.server());
-        if (server.filter(serverView -> serverView.incarnation().isAfter(runRight.incarnation()))
+    static Optional<String> staleReason(ReplicaId replicaId, ClusterView view) {
+        var server = view.server(replicaId.server());
+        if (server.filter(serverView -> serverView.incarnation().isAfter(replicaId.incarnation()))
                 .isPresent()) {
             return Optional.of("has since restarted");
         }
@@ -51,23 +51,23 @@ final class FailoverCoverage {
      * Returns whether another server could host the VM, even if all VMs of its server failed over
      * together.
      */
-    static boolean hasFailoverTarget(Present state, RunRight runRight, ClusterView view) {
-        var refusals =
+    static boolean hasFailoverTarget(Present state, ReplicaId replicaId, ClusterView view) {
+        var excludedServers =
                 List.of(
                         new PlacementRefusal(
-                                runRight.server(), "the VM is already running there", true));
-        return ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals)
+                                replicaId.server(), "the VM is already running there", true));
+        return ServerEligibility.bestServerIncludingQuarantined(state.vm(), view, excludedServers)
                         .isPresent()
-                && shortage(state, view).isEmpty();
+                && memoryShortage(state, view).isEmpty();
     }
 
-    private static Optional<ClusterView.Shortage> shortage(Present state, ClusterView view) {
+    private static Optional<ClusterView.Shortage> memoryShortage(Present state, ClusterView view) {
         return Optional.ofNullable(view.shortages().get(state.name()));
     }
 
     /** Explains why the VM could not start elsewhere if its server failed. */
-    static String describeMissingTarget(Present state, ServerName currentServer, ClusterView view) {
-        var shortage = shortage(state, view);
+    static String describeMissingFailoverTarget(Present state, ServerName currentServer, ClusterView view) {
+        var shortage = memoryShortage(state, view);
         if (shortage.isPresent()) {
             return "If %s fails, the other servers have enough memory for %s, but are %d MiB short for this VM."
                     .formatted(
@@ -75,7 +75,7 @@ final class FailoverCoverage {
                             joinCompetingVms(shortage.get()),
                             shortage.get().missingMiB());
         }
-        if (state.spec().isPinned()) {
+        if (state.spec().isPinnedByLocalDisk()) {
             return "A local disk pins the VM to this server. If the server fails, the VM stays down until the server is back.";
         }
         if (state.spec().isMirrored()) {
@@ -93,12 +93,12 @@ final class FailoverCoverage {
 
     /** Explains why the mirror's server could not start the VM. */
     static String describeMirrorObstacle(Running state, ClusterView view) {
-        return shortage(state, view).isPresent()
-                ? describeMissingTarget(state, state.runRight().server(), view)
+        return memoryShortage(state, view).isPresent()
+                ? describeMissingFailoverTarget(state, state.replicaId().server(), view)
                 : "Blocked by "
                         + joinRefusals(
                                 ServerEligibility.refusalsOfOtherServers(
-                                                state.vm(), view, state.runRight().server())
+                                                state.vm(), view, state.replicaId().server())
                                         .stream()
                                         .filter(refusal ->
                                                 ServerEligibility.hasUpToDateDisks(
@@ -117,30 +117,30 @@ final class FailoverCoverage {
     }
 
     /** Returns a warning if an operator has disarmed (suspended) automatic failover. */
-    static String disarmedWarning(ClusterView view) {
+    static String failoverDisabledWarning(ClusterView view) {
         return view.disarmPeriod()
                 .map(disarmPeriod -> " Not protected, because " + disarmPeriod.describe() + ".")
                 .orElse("");
     }
 
-    static boolean wouldLoseQuorum(RunRight runRight, ClusterView view) {
-        return !view.votes().canLose(runRight.server());
+    static boolean wouldLoseQuorum(ReplicaId replicaId, ClusterView view) {
+        return !view.quorum().canLose(replicaId.server());
     }
 
     /** Returns a warning if losing any of these replicas' servers would break the quorum. */
-    static String quorumWarning(ClusterView view, RunRight... replicas) {
+    static String quorumWarning(ClusterView view, ReplicaId... replicas) {
         return Stream.of(replicas)
-                .flatMap(runRight -> view.votes().quorumLossWarning(runRight.server()).stream())
+                .flatMap(replicaId -> view.quorum().quorumLossWarning(replicaId.server()).stream())
                 .findFirst()
                 .map(warning -> " However, the VM is currently not protected. " + warning)
                 .orElse("");
     }
 
     static String describeMissingSecondServer(Vm vm, ClusterView view) {
-        var refusals = vm.secondarySearch().refusals();
+        var refusals = vm.pairingAttempts().refusals();
         boolean wasSyncAttempted =
-                refusals.isEmpty() || !ServerEligibility.reportedRefusals(refusals).isEmpty();
-        if (vm.secondarySearch().failures() > 0 && wasSyncAttempted) {
+                refusals.isEmpty() || !ServerEligibility.refusalsReportedByServers(refusals).isEmpty();
+        if (vm.pairingAttempts().failures() > 0 && wasSyncAttempted) {
             return refusals.isEmpty()
                     ? "Replication was interrupted (see belay events) and will be retried after a delay."
                     : "The last sync attempt failed (%s). Retrying after a delay."
@@ -157,7 +157,7 @@ final class FailoverCoverage {
                 : "No other server can host the secondary (%s). Syncing starts once a server is available with %d MiB free, twice the VM's memory."
                         .formatted(
                                 joinRefusals(refusals),
-                                PairEligibility.secondaryMiB(vm.spec(), PairPurpose.LOCKSTEP));
+                                PairEligibility.secondServerMemoryMiB(vm.spec(), PairPurpose.LOCKSTEP));
     }
 
     static String joinRefusals(List<PlacementRefusal> refusals) {

@@ -24,7 +24,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -54,10 +54,10 @@ public record VmEvacuationStatus(
         var name = server.server().name();
         var statuses = new ArrayList<VmEvacuationStatus>();
         vms.forEach(vm ->
-                of(name, maintenance, vm, view)
+                statusOfVm(name, maintenance, vm, view)
                         .map(status -> status.withBlockingJobs(vm, view))
                         .ifPresent(statuses::add));
-        ServerState.live(server)
+        ServerState.asLive(server)
                 .ifPresent(live -> {
                     var listedVms =
                             new HashSet<>(statuses.stream().map(VmEvacuationStatus::vm).toList());
@@ -73,16 +73,16 @@ public record VmEvacuationStatus(
     /** Returns the VMs that have no secondary or mirror because this server is in maintenance. */
     public static List<VmName> unprotectedVms(ServerName server, List<Present> vms) {
         return vms.stream()
-                .filter(vm ->
-                        vm instanceof Running running
+                .filter(state ->
+                        state instanceof Running running
                                 && running.vm().needsSecondServer()
-                                && !running.runRight().server().equals(server))
-                .filter(vm ->
-                        vm.vm().secondarySearch().refusals().stream()
+                                && !running.replicaId().server().equals(server))
+                .filter(state ->
+                        state.vm().pairingAttempts().refusals().stream()
                                 .anyMatch(refusal ->
                                         refusal.server().equals(server)
                                                 && refusal.isForMaintenance()))
-                .map(vm -> vm.name())
+                .map(state -> state.name())
                 .toList();
     }
 
@@ -93,22 +93,22 @@ public record VmEvacuationStatus(
                 .orElse(this);
     }
 
-    private static Optional<VmEvacuationStatus> of(
+    private static Optional<VmEvacuationStatus> statusOfVm(
             ServerName server, Maintenance maintenance, Present state, ClusterView view) {
         var vm = state.name();
         return switch (state) {
-            case Running s when isOn(s.runRight(), server) ->
+            case Running s when isOn(s.replicaId(), server) ->
                     Optional.of(whileRunning(s, maintenance, view));
             case Running s
                     when s.vm().mirror().filter(mirror -> isOn(mirror, server)).isPresent() ->
                     Optional.of(inProgress(vm, "dropping its mirror on this server"));
             case Pairing s
                     when s.purpose() == PairPurpose.MIRROR
-                            && isOn(s.runRight(), server)
-                            && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.runRight(), view) ->
+                            && isOn(s.replicaId(), server)
+                            && !EvacuationPolicy.isReadyToMigrate(s.vm(), s.replicaId(), view) ->
                     Optional.of(
                             whileSyncingMirror(
-                                    s.vm(), s.runRight(), s.candidate(), maintenance, view));
+                                    s.vm(), s.replicaId(), s.candidate(), maintenance, view));
             case Syncing s
                     when s.purpose() == PairPurpose.MIRROR
                             && isOn(s.primary(), server)
@@ -120,7 +120,7 @@ public record VmEvacuationStatus(
                                     s.secondary().server(),
                                     maintenance,
                                     view));
-            case Pairing s when isOn(s.runRight(), server) ->
+            case Pairing s when isOn(s.replicaId(), server) ->
                     Optional.of(
                             inProgress(
                                     vm,
@@ -150,16 +150,16 @@ public record VmEvacuationStatus(
                                     view));
             case GoingSolo s when isOn(s.winner(), server) ->
                     Optional.of(inProgress(vm, "recovering from the loss of its other server"));
-            case Starting s when isOn(s.runRight(), server) ->
+            case Starting s when isOn(s.replicaId(), server) ->
                     Optional.of(inProgress(vm, "starting up"));
-            case Stopping s when isOn(s.runRight(), server) ->
+            case Stopping s when isOn(s.replicaId(), server) ->
                     Optional.of(
                             inProgress(
                                     vm,
                                     s.vm().shouldRun()
                                             ? "shutting down to restart on another server"
                                             : "shutting down"));
-            case BackingOff s when isOn(s.lastRunRight(), server) ->
+            case BackingOff s when isOn(s.lastReplicaId(), server) ->
                     Optional.of(inProgress(vm, "failed, waiting to retry"));
             case FailingOver s when isOn(s.lostReplica(), server) ->
                     Optional.of(inProgress(vm, "failing over because this server is down"));
@@ -176,7 +176,7 @@ public record VmEvacuationStatus(
                     FailingOver _,
                     BackingOff _ ->
                     state.vm().terminatingReplicas().stream()
-                                    .anyMatch(runRight -> isOn(runRight, server))
+                                    .anyMatch(replicaId -> isOn(replicaId, server))
                             ? Optional.of(
                                     inProgress(vm, "stopping its previous instance on this server"))
                             : afterLeaving(server, state, view);
@@ -184,35 +184,35 @@ public record VmEvacuationStatus(
     }
 
     private static VmEvacuationStatus whileSyncingMirror(
-            Vm vm, RunRight runRight, ServerName to, Maintenance maintenance, ClusterView view) {
+            Vm vm, ReplicaId replicaId, ServerName mirrorServer, Maintenance maintenance, ClusterView view) {
         if (vm.needsLockstep()) {
             return blocked(
-                    runRight.vm(),
+                    replicaId.vm(),
                     "migration requires a secondary, and no other server can host one right now. Stop the VM, or free up capacity for its secondary");
         }
         return maintenance.restartVms()
                 ? inProgress(
-                        runRight.vm(),
-                        "will restart on server %s once its disks are synced".formatted(to))
-                : blockedUntilRestart(vm, runRight, view);
+                        replicaId.vm(),
+                        "will restart on server %s once its disks are synced".formatted(mirrorServer))
+                : blockedUnlessRestarted(vm, replicaId, view);
     }
 
-    private static VmEvacuationStatus blockedUntilRestart(
-            Vm vm, RunRight runRight, ClusterView view) {
+    private static VmEvacuationStatus blockedUnlessRestarted(
+            Vm vm, ReplicaId replicaId, ClusterView view) {
         return blocked(
-                runRight.vm(),
+                replicaId.vm(),
                 "%s. Stop the VM, or restart it on another server: belay server maintenance %s --restart-vms"
-                        .formatted(migrationObstacle(vm, runRight, view), runRight.server()));
+                        .formatted(migrationObstacle(vm, replicaId, view), replicaId.server()));
     }
 
-    private static String migrationObstacle(Vm vm, RunRight runRight, ClusterView view) {
+    private static String migrationObstacle(Vm vm, ReplicaId replicaId, ClusterView view) {
         var refusals =
                 PairEligibility.refusals(
                         vm,
                         PairPurpose.MIGRATION,
                         view,
-                        runRight,
-                        ServerEligibility.reportedRefusals(vm.secondarySearch().refusals()));
+                        replicaId,
+                        ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals()));
         return refusals.isEmpty()
                 ? "live migration failed repeatedly (see belay events)"
                 : "no other server can accept a live migration: "
@@ -240,19 +240,19 @@ public record VmEvacuationStatus(
                                     "stopped here, reserving memory on server %s"
                                             .formatted(s.candidate())));
             case Starting s ->
-                    Optional.of(inProgress(vm, "starting on server " + s.runRight().server()));
+                    Optional.of(inProgress(vm, "starting on server " + s.replicaId().server()));
             case FailingOver s ->
                     Optional.of(
                             inProgress(
                                     vm,
                                     "failing over because its new server, %s, is down"
                                             .formatted(s.lostReplica().server())));
-            case BackingOff s when s.vm().failures() <= VmRecovery.MAX_FAILURES_PER_SERVER ->
+            case BackingOff s when s.vm().consecutiveFailures() <= VmRecovery.MAX_FAILURES_PER_SERVER ->
                     Optional.of(
                             inProgress(
                                     vm,
                                     "failed on server %s, waiting to retry"
-                                            .formatted(s.lastRunRight().server())));
+                                            .formatted(s.lastReplicaId().server())));
             case BackingOff _ ->
                     Optional.of(
                             blocked(
@@ -260,13 +260,13 @@ public record VmEvacuationStatus(
                                     "not running on any server. " + VmExplanation.of(state, view)));
             case Waiting s when s.refusals().isEmpty() ->
                     Optional.of(inProgress(vm, "stopped here, looking for another server"));
-            case Waiting s -> Optional.of(blocked(vm, describeNoTarget(server, s)));
+            case Waiting s -> Optional.of(blocked(vm, describeMissingTargetServer(server, s)));
             case Stopped _, Running _, Pairing _, Syncing _, Lockstep _, GoingSolo _, Stopping _ ->
                     Optional.empty();
         };
     }
 
-    private static String describeNoTarget(ServerName server, Waiting state) {
+    private static String describeMissingTargetServer(ServerName server, Waiting state) {
         var otherRefusals =
                 state.refusals().stream()
                         .filter(refusal -> !refusal.server().equals(server))
@@ -311,18 +311,18 @@ public record VmEvacuationStatus(
             return inProgress(vm, VmExplanation.of(state, view));
         }
         if (state.vm().needsLockstep()) {
-            return whileWithoutSecondary(state, view);
+            return whileSecondaryIsMissing(state, view);
         }
-        if (spec.isPinned()) {
+        if (spec.isPinnedByLocalDisk()) {
             return blocked(vm, "pinned to this server by a local disk. Stop the VM");
         }
-        if (EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)) {
+        if (EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)) {
             return inProgress(vm, "waiting for live migration to another server");
         }
-        if (state.vm().isUpToDateOnlyOn(state.runRight().server())) {
+        if (state.vm().hasUpToDateDisksOnlyOn(state.replicaId().server())) {
             return whileUnmirrored(state, maintenance, view);
         }
-        if (EvacuationPolicy.findRestartTarget(state.vm(), state.runRight(), view).isEmpty()) {
+        if (EvacuationPolicy.findRestartTarget(state.vm(), state.replicaId(), view).isEmpty()) {
             return blocked(
                     vm,
                     "%s. Stop the VM, or free up capacity on another server"
@@ -330,7 +330,7 @@ public record VmEvacuationStatus(
         }
         return maintenance.restartVms()
                 ? inProgress(vm, "restarting on another server")
-                : blockedUntilRestart(state.vm(), state.runRight(), view);
+                : blockedUnlessRestarted(state.vm(), state.replicaId(), view);
     }
 
     private static VmEvacuationStatus whileUnmirrored(
@@ -340,25 +340,25 @@ public record VmEvacuationStatus(
         boolean willBeMirrored =
                 maintenance.restartVms()
                         && state.vm().needsMirror()
-                        && canStillFindSecondServer(state, view);
+                        && mayFindSecondServer(state, view);
         return willBeMirrored || isOldReplicaTerminating(state, view)
                 ? inProgress(
                         vm, reason + FailoverCoverage.describeMissingSecondServer(state.vm(), view))
                 : blocked(
                         vm,
                         "only this server has its disks, and %s. Stop the VM, or make another server available so that it can be live-migrated"
-                                .formatted(migrationObstacle(state.vm(), state.runRight(), view)));
+                                .formatted(migrationObstacle(state.vm(), state.replicaId(), view)));
     }
 
     /**
      * A VM that needs lockstep can migrate only by switching over to a secondary on another server.
      */
-    private static VmEvacuationStatus whileWithoutSecondary(Running state, ClusterView view) {
+    private static VmEvacuationStatus whileSecondaryIsMissing(Running state, ClusterView view) {
         var vm = state.name();
         var reason =
                 "migration requires a secondary on another server. "
                         + FailoverCoverage.describeMissingSecondServer(state.vm(), view);
-        return canStillFindSecondServer(state, view)
+        return mayFindSecondServer(state, view)
                 ? inProgress(vm, reason)
                 : blocked(
                         vm,
@@ -366,15 +366,15 @@ public record VmEvacuationStatus(
                                 + " Stop the VM, or free up capacity for its secondary. --restart-vms does not apply to this VM");
     }
 
-    private static boolean canStillFindSecondServer(Running state, ClusterView view) {
-        var refusals = state.vm().secondarySearch().refusals();
+    private static boolean mayFindSecondServer(Running state, ClusterView view) {
+        var refusals = state.vm().pairingAttempts().refusals();
         // A retry can help if a server itself refused. If the servers were ruled out based on the
         // cluster view, a retry gives the same result.
         boolean canRetrySucceed =
                 refusals.isEmpty()
                         || isOldReplicaTerminating(state, view)
-                        || (state.vm().secondarySearch().failures() > 0
-                                && !ServerEligibility.reportedRefusals(refusals).isEmpty());
+                        || (state.vm().pairingAttempts().failures() > 0
+                                && !ServerEligibility.refusalsReportedByServers(refusals).isEmpty());
         return canRetrySucceed && view.servers().size() > 1;
     }
 
@@ -384,8 +384,8 @@ public record VmEvacuationStatus(
      */
     private static boolean isOldReplicaTerminating(Running state, ClusterView view) {
         return state.vm().terminatingReplicas().stream()
-                .anyMatch(runRight ->
-                        ServerEligibility.unavailabilityReason(runRight.server(), view).isEmpty());
+                .anyMatch(replicaId ->
+                        ServerEligibility.unavailabilityReason(replicaId.server(), view).isEmpty());
     }
 
     private static String restartObstacle(Running state, ClusterView view) {
@@ -395,7 +395,7 @@ public record VmEvacuationStatus(
         }
         var refusals =
                 view.servers().stream()
-                        .filter(server -> !isOn(state.runRight(), server.name()))
+                        .filter(server -> !isOn(state.replicaId(), server.name()))
                         .flatMap(server ->
                                 ServerEligibility.refusal(
                                         state.vm(), state.spec().memoryMiB(), server, List.of())
@@ -406,8 +406,8 @@ public record VmEvacuationStatus(
                 : "no other server can host it: " + FailoverCoverage.joinRefusals(refusals);
     }
 
-    private static boolean isOn(RunRight runRight, ServerName server) {
-        return runRight.server().equals(server);
+    private static boolean isOn(ReplicaId replicaId, ServerName server) {
+        return replicaId.server().equals(server);
     }
 
     private static VmEvacuationStatus inProgress(VmName vm, String reason) {

@@ -12,7 +12,7 @@ import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.StartReadiness;
 import dev.belay.decision.vm.placement.UnreachablePairs;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.Vm.Problem;
 import dev.belay.decision.vm.state.VmState;
@@ -31,7 +31,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
@@ -57,7 +57,7 @@ public final class VmExplanation {
     }
 
     /** Returns the state's name as the API and the CLI show it. */
-    public static String name(VmState state) {
+    public static String stateName(VmState state) {
         return switch (state) {
             case Absent _ -> "Absent";
             case Stopped _ -> "Stopped";
@@ -89,10 +89,10 @@ public final class VmExplanation {
 
     private static Protection failoverProtection(VmState state, ClusterView view) {
         return switch (state) {
-            case Running running when running.vm().needsLockstep() || running.vm().isGrowing() ->
+            case Running running when running.vm().needsLockstep() || running.vm().isResizingDisks() ->
                     Protection.DEGRADED;
             case Lockstep s ->
-                    s.vm().isGrowing()
+                    s.vm().isResizingDisks()
                                     || isStatusStale(s, view)
                                     || FailoverCoverage.wouldLoseQuorum(s.primary(), view)
                                     || FailoverCoverage.wouldLoseQuorum(s.secondary(), view)
@@ -104,9 +104,9 @@ public final class VmExplanation {
             case Running running ->
                     !isStatusStale(running, view)
                                     && FailoverCoverage.hasFailoverTarget(
-                                            running, running.runRight(), view)
+                                            running, running.replicaId(), view)
                                     && view.disarmPeriod().isEmpty()
-                                    && !FailoverCoverage.wouldLoseQuorum(running.runRight(), view)
+                                    && !FailoverCoverage.wouldLoseQuorum(running.replicaId(), view)
                             ? Protection.PROTECTED
                             : Protection.DEGRADED;
             case Absent _,
@@ -127,8 +127,8 @@ public final class VmExplanation {
      */
     public static boolean isStatusStale(VmState state, ClusterView view) {
         return switch (state) {
-            case Running s -> !FailoverCoverage.isStatusCurrent(s.runRight(), view);
-            case Pairing s -> !FailoverCoverage.isStatusCurrent(s.runRight(), view);
+            case Running s -> !FailoverCoverage.isStatusCurrent(s.replicaId(), view);
+            case Pairing s -> !FailoverCoverage.isStatusCurrent(s.replicaId(), view);
             case Syncing s -> !FailoverCoverage.isStatusCurrent(s.primary(), view);
             case Lockstep s ->
                     !(FailoverCoverage.isStatusCurrent(s.primary(), view)
@@ -147,7 +147,7 @@ public final class VmExplanation {
         return state instanceof Present s
                 ? VmLevels.ipv6OnlyWarning(s.spec())
                         .or(() -> VmLevels.untestedWarning(s.spec()))
-                        .or(() -> StartReadiness.notice(s.spec(), view).map(notice -> notice + "."))
+                        .or(() -> StartReadiness.externalEditNotice(s.spec(), view).map(notice -> notice + "."))
                         .map(note -> text.endsWith(".") ? text + " " + note : note + " " + text)
                         .orElse(text)
                 : text;
@@ -171,7 +171,7 @@ public final class VmExplanation {
                 ? ((Present) state)
                         .vm()
                         .problem()
-                        .filter(_ -> ((Present) state).vm().failures() > 0)
+                        .filter(_ -> ((Present) state).vm().consecutiveFailures() > 0)
                         .map(problem ->
                                 " Last failure: "
                                         + FailoverCoverage.stripTrailingPeriod(
@@ -182,10 +182,10 @@ public final class VmExplanation {
     }
 
     private static String describeUnhealthyServer(VmState state, ClusterView view) {
-        if (!(state instanceof Running s) || view.isInMaintenance(s.runRight().server())) {
+        if (!(state instanceof Running s) || view.isInMaintenance(s.replicaId().server())) {
             return "";
         }
-        return view.worstUnhealthyComponent(s.runRight().server(), s.spec())
+        return view.worstUnhealthyComponent(s.replicaId().server(), s.spec())
                 .map(component ->
                         " On the VM's server, %s. %s"
                                 .formatted(
@@ -195,23 +195,23 @@ public final class VmExplanation {
     }
 
     private static String describeEvacuationPlan(Running state, ClusterView view) {
-        if (!EvacuationPolicy.shouldLeave(state.vm(), state.runRight().server(), view)) {
+        if (!EvacuationPolicy.shouldLeaveServer(state.vm(), state.replicaId().server(), view)) {
             return "The VM stays there, because its mirror covers this failure.";
         }
-        return EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)
+        return EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
                 ? "The VM will be live-migrated to another server."
                 : "The VM stays there, because no healthier server can accept a live migration.";
     }
 
     /** Returns text to append to the server's name, such as ", which is being evacuated". */
-    private static String departureSuffix(Present state, RunRight runRight, ClusterView view) {
-        if (state.vm().shouldMigrateFrom(runRight.server())) {
+    private static String migrationReasonSuffix(Present state, ReplicaId replicaId, ClusterView view) {
+        if (state.vm().shouldMigrateFrom(replicaId.server())) {
             return ", with a migration requested to server "
                     + state.vm().migrationTarget().orElseThrow();
         }
-        return view.isInMaintenance(runRight.server())
+        return view.isInMaintenance(replicaId.server())
                 ? ", which is being evacuated"
-                : view.worstUnhealthyComponent(runRight.server(), state.spec())
+                : view.worstUnhealthyComponent(replicaId.server(), state.spec())
                         .map(component -> ", where " + ServerExplanation.unhealthyReason(component))
                         .orElse("");
     }
@@ -221,7 +221,7 @@ public final class VmExplanation {
             case Absent _ -> "No such VM.";
             case Stopped s ->
                     "Stopped%s. Start it with: belay vm start %s"
-                            .formatted(stopReasonSuffix(s.vm()), name(s));
+                            .formatted(stopReasonSuffix(s.vm()), vmName(s));
             case Waiting s -> describeWaiting(s, view);
             case Placing s -> "Reserving memory on server " + s.candidate() + ".";
             case Starting s -> describeStarting(s, view);
@@ -229,11 +229,11 @@ public final class VmExplanation {
             case Pairing s when s.purpose() == PairPurpose.MIGRATION ->
                     "Running on server %s%s. Reserving memory on server %s."
                             .formatted(
-                                    s.runRight().server(),
-                                    departureSuffix(s, s.runRight(), view),
+                                    s.replicaId().server(),
+                                    migrationReasonSuffix(s, s.replicaId(), view),
                                     s.candidate());
             case Pairing s ->
-                    pairingTemplate(s.purpose()).formatted(s.runRight().server(), s.candidate());
+                    pairingMessageFormat(s.purpose()).formatted(s.replicaId().server(), s.candidate());
             case Syncing s when s.vm().diskLender().isPresent() ->
                     "Running on server %s without its local disk copy. Live-migrating to server %s, which has its disks: %d%%.%s"
                             .formatted(
@@ -245,7 +245,7 @@ public final class VmExplanation {
                     "Running on server %s%s. Live-migrating to server %s: %d%%.%s"
                             .formatted(
                                     s.primary().server(),
-                                    departureSuffix(s, s.primary(), view),
+                                    migrationReasonSuffix(s, s.primary(), view),
                                     s.secondary().server(),
                                     s.percent(),
                                     describeRemainingTime(s, view));
@@ -254,7 +254,7 @@ public final class VmExplanation {
                             .formatted(
                                     s.primary().server(),
                                     s.secondary().server(),
-                                    describeStage(s.stage()),
+                                    describeSyncStage(s.stage()),
                                     s.percent(),
                                     describeRemainingTime(s, view));
             case Lockstep s when UnreachablePairs.isUnreachable(s, view) ->
@@ -290,13 +290,13 @@ public final class VmExplanation {
                             .formatted(s.winner().server(), s.loser().server());
             case Stopping s ->
                     s.kill()
-                            ? "Force-stopping on server " + s.runRight().server() + "."
+                            ? "Force-stopping on server " + s.replicaId().server() + "."
                             : "Shutting down on server %s. The VM is killed if this takes longer than %d s. To kill it now: belay vm %s %s --kill"
                                     .formatted(
-                                            s.runRight().server(),
+                                            s.replicaId().server(),
                                             s.spec().shutdown().seconds(),
                                             s.vm().shouldRun() ? "reboot" : "stop",
-                                            name(s));
+                                            vmName(s));
             case FailingOver s when !s.vm().shouldRun() ->
                     "Server %s is down. The VM will not restart, and will %s once fencing is confirmed."
                             .formatted(
@@ -307,7 +307,7 @@ public final class VmExplanation {
                             .formatted(
                                     s.lostReplica().server(),
                                     s.vm().terminatingReplicas().getLast().server());
-            case FailingOver s when s.vm().isUpToDateOnlyOn(s.lostReplica().server()) ->
+            case FailingOver s when s.vm().hasUpToDateDisksOnlyOn(s.lostReplica().server()) ->
                     "Server %s is down, and no other server has up-to-date disks. The VM will start when the server returns."
                             .formatted(s.lostReplica().server());
             case FailingOver s ->
@@ -318,12 +318,12 @@ public final class VmExplanation {
             case BackingOff s ->
                     "Failed %s. %s Restarting after a delay of %d s."
                             .formatted(
-                                    s.vm().failures() < 2
-                                            ? "on server " + s.lastRunRight().server()
+                                    s.vm().consecutiveFailures() < 2
+                                            ? "on server " + s.lastReplicaId().server()
                                             : "%d times in a row, most recently on server %s"
                                                     .formatted(
-                                                            s.vm().failures(),
-                                                            s.lastRunRight().server()),
+                                                            s.vm().consecutiveFailures(),
+                                                            s.lastReplicaId().server()),
                                     s.vm().problem()
                                             .map(problem ->
                                                     "Cause: "
@@ -332,7 +332,7 @@ public final class VmExplanation {
                                                             + ".")
                                             .orElse(
                                                     "For the cause, see belay events "
-                                                            + name((Present) s)
+                                                            + vmName((Present) s)
                                                             + "."),
                                     s.delay().toSeconds());
         };
@@ -340,7 +340,7 @@ public final class VmExplanation {
 
     private static String describeRemainingTime(Syncing state, ClusterView view) {
         return view.estimates()
-                .describeRemaining(
+                .describeRemainingTime(
                         state.name(),
                         state.purpose() == PairPurpose.MIGRATION
                                 ? "the migration completes"
@@ -350,9 +350,9 @@ public final class VmExplanation {
     private static String describeStarting(Starting state, ClusterView view) {
         var queuePosition = view.estimates().queuePositions().get(state.name());
         return queuePosition == null
-                ? "Starting on server " + state.runRight().server() + "."
+                ? "Starting on server " + state.replicaId().server() + "."
                 : "Queued to start on server %s (position %d). Higher-priority VMs start first."
-                        .formatted(state.runRight().server(), queuePosition);
+                        .formatted(state.replicaId().server(), queuePosition);
     }
 
     private static boolean isPeerServerLost(FailingOver state, ClusterView view) {
@@ -363,17 +363,17 @@ public final class VmExplanation {
     }
 
     private static String describeRunning(Running state, ClusterView view) {
-        var server = state.runRight().server();
-        var staleReason = FailoverCoverage.staleReason(state.runRight(), view);
-        if (staleReason.isEmpty() && state.vm().isGrowing() && state.vm().diskLender().isEmpty()) {
+        var server = state.replicaId().server();
+        var staleReason = FailoverCoverage.staleReason(state.replicaId(), view);
+        if (staleReason.isEmpty() && state.vm().isResizingDisks() && state.vm().diskLender().isEmpty()) {
             return "Running on server %s. Resizing its disks, which are resynced afterward."
                     .formatted(server);
         }
         if (staleReason.isEmpty() && state.vm().diskLender().isPresent()) {
-            return describeBorrowing(
+            return describeRunningOnRemoteDisks(
                     server,
                     state.vm().diskLender().get().server(),
-                    state.vm().secondarySearch().refusals());
+                    state.vm().pairingAttempts().refusals());
         }
         if (staleReason.isEmpty() && state.vm().needsLockstep()) {
             return "Running on server "
@@ -392,10 +392,10 @@ public final class VmExplanation {
                     .formatted(
                             server,
                             state.vm().mirror().get().server(),
-                            FailoverCoverage.hasFailoverTarget(state, state.runRight(), view)
+                            FailoverCoverage.hasFailoverTarget(state, state.replicaId(), view)
                                     ? " If its server fails, the VM restarts from the mirror."
-                                            + FailoverCoverage.disarmedWarning(view)
-                                            + FailoverCoverage.quorumWarning(view, state.runRight())
+                                            + FailoverCoverage.failoverDisabledWarning(view)
+                                            + FailoverCoverage.quorumWarning(view, state.replicaId())
                                     : " Not protected, because the VM could not restart from the mirror right now. "
                                             + FailoverCoverage.describeMirrorObstacle(state, view));
         }
@@ -408,17 +408,17 @@ public final class VmExplanation {
                             .map(_ ->
                                     " That server is quarantined after repeated failures, and only accepts VMs that no other server can host.")
                             .orElse("")
-                    + (FailoverCoverage.hasFailoverTarget(state, state.runRight(), view)
-                            ? FailoverCoverage.disarmedWarning(view)
-                                    + FailoverCoverage.quorumWarning(view, state.runRight())
-                            : " " + FailoverCoverage.describeMissingTarget(state, server, view));
+                    + (FailoverCoverage.hasFailoverTarget(state, state.replicaId(), view)
+                            ? FailoverCoverage.failoverDisabledWarning(view)
+                                    + FailoverCoverage.quorumWarning(view, state.replicaId())
+                            : " " + FailoverCoverage.describeMissingFailoverTarget(state, server, view));
         }
         return "Last seen running on server %s, which %s.%s"
-                .formatted(server, staleReason.get(), describeNextStep(state, server, view));
+                .formatted(server, staleReason.get(), describeExpectedRecovery(state, server, view));
     }
 
     /** Describes what will happen next if the VM's server is unresponsive or has restarted. */
-    private static String describeNextStep(Running state, ServerName server, ClusterView view) {
+    private static String describeExpectedRecovery(Running state, ServerName server, ClusterView view) {
         var serverView = view.server(server);
         if (serverView.filter(ClusterView.ServerView::acceptsWork).isPresent()) {
             return " The VM will start again once that is confirmed.";
@@ -427,26 +427,26 @@ public final class VmExplanation {
             return " " + ServerExplanation.fencingSuspendedMessage(server) + ".";
         }
         if (view.disarmPeriod().isPresent()) {
-            return FailoverCoverage.disarmedWarning(view);
+            return FailoverCoverage.failoverDisabledWarning(view);
         }
-        return state.vm().isUpToDateOnlyOn(server)
+        return state.vm().hasUpToDateDisksOnlyOn(server)
                 ? " No other server has up-to-date disks, so the VM must wait for this one."
                 : " If the server remains unreachable from all nodes, it will be fenced and the VM will fail over.";
     }
 
-    private static String describeBorrowing(
-            ServerName server, ServerName lender, List<PlacementRefusal> refusals) {
+    private static String describeRunningOnRemoteDisks(
+            ServerName server, ServerName diskLender, List<PlacementRefusal> refusals) {
         return "Running on server %s without its local disk copy, using the mirror on server %s. The VM will be live-migrated there %s."
                 .formatted(
                         server,
-                        lender,
+                        diskLender,
                         refusals.isEmpty()
                                 ? "shortly"
                                 : "as soon as possible. Currently blocked by "
                                         + FailoverCoverage.joinRefusals(refusals));
     }
 
-    private static String pairingTemplate(PairPurpose purpose) {
+    private static String pairingMessageFormat(PairPurpose purpose) {
         return switch (purpose) {
             case MIRROR -> "Running on server %s without a mirror. Setting one up on server %s.";
             case LOCKSTEP ->
@@ -455,7 +455,7 @@ public final class VmExplanation {
         };
     }
 
-    private static String describeStage(SyncStage stage) {
+    private static String describeSyncStage(SyncStage stage) {
         return switch (stage) {
             case DISKS, MIRROR -> "syncing disks";
             case MEMORY -> "syncing memory";
@@ -480,16 +480,16 @@ public final class VmExplanation {
                 + ". The VM starts as soon as a server is available.";
     }
 
-    private static String name(Present state) {
+    private static String vmName(Present state) {
         return state.name().value();
     }
 
     private static String describeProblem(VmState state) {
-        return state instanceof Present s && !RunRights.isDownOrFailingOver(s)
+        return state instanceof Present s && !ReplicaIds.isDownOrFailingOver(s)
                 ? s.vm().problem()
                         .map(problem ->
                                 "Since %s: %s. "
-                                        .formatted(formatStartTime(problem), problem.description()))
+                                        .formatted(formatProblemTime(problem), problem.description()))
                         .orElse("")
                 : "";
     }
@@ -497,11 +497,11 @@ public final class VmExplanation {
     private static String stopReasonSuffix(Vm vm) {
         return vm.problem()
                 .map(problem ->
-                        " at %s: %s".formatted(formatStartTime(problem), problem.description()))
+                        " at %s: %s".formatted(formatProblemTime(problem), problem.description()))
                 .orElse(" as requested");
     }
 
-    private static String formatStartTime(Problem problem) {
+    private static String formatProblemTime(Problem problem) {
         return problem.since().truncatedTo(ChronoUnit.SECONDS).toString();
     }
 }

@@ -16,7 +16,7 @@ import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
 import java.util.Optional;
@@ -46,48 +46,48 @@ final class BorrowedDisks {
      * server has reserved memory.
      */
     static Optional<Decision<VmEvent, VmAction>> tryLeaveUnhealthyServer(
-            VmDecisionBuilder builder, Running state, RunRight mirror, boolean isRetry) {
+            VmDecisionBuilder builder, Running state, ReplicaId mirror, boolean isRetry) {
         var priorRefusals =
-                ServerEligibility.reportedRefusals(state.vm().secondarySearch().refusals());
+                ServerEligibility.refusalsReportedByServers(state.vm().pairingAttempts().refusals());
         boolean canLeave =
                 PairEligibility.areAllDisksMirrored(state.vm())
-                        && isServerUnhealthy(state.vm(), state.runRight(), builder.context())
+                        && usesUnhealthyComponent(state.vm(), state.replicaId(), builder.context())
                         && (isRetry || priorRefusals.isEmpty())
                         && migrationRefusal(state, mirror, builder.context()).isEmpty();
         return canLeave
                 ? Optional.of(
-                        builder.add(
+                        builder.addEvent(
                                         new VmEvent.PairingTried(
                                                 builder.at(),
                                                 mirror.server(),
                                                 List.of(),
                                                 Optional.of(SyncStage.MIGRATION)))
-                                .addAction(reserveMemory(state.vm(), mirror))
+                                .addAction(reserveMemoryAction(state.vm(), mirror))
                                 .build())
                 : Optional.empty();
     }
 
-    private static boolean isServerUnhealthy(Vm vm, RunRight runRight, VmDecisionContext context) {
-        return context.view().worstUnhealthyComponent(runRight.server(), vm.spec()).isPresent();
+    private static boolean usesUnhealthyComponent(Vm vm, ReplicaId replicaId, VmDecisionContext context) {
+        return context.view().worstUnhealthyComponent(replicaId.server(), vm.spec()).isPresent();
     }
 
-    private static VmAction reserveMemory(Vm vm, RunRight mirror) {
+    private static VmAction reserveMemoryAction(Vm vm, ReplicaId mirror) {
         return VmActions.reserve(
-                mirror, PairEligibility.secondaryMiB(vm.spec(), PairPurpose.MIGRATION));
+                mirror, PairEligibility.secondServerMemoryMiB(vm.spec(), PairPurpose.MIGRATION));
     }
 
     static Decision<VmEvent, VmAction> whenPairing(
-            Pairing state, RunRight mirror, VmDecisionContext context, VmInput input) {
+            Pairing state, ReplicaId mirror, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
             case VmInput.Reserved(var server, _, var epoch)
                     when server.equals(mirror.server()) && epoch.equals(mirror.epoch()) ->
-                    borrowAndMigrate(builder, state, mirror);
+                    borrowDisksAndMigrate(builder, state, mirror);
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(mirror.server()) && epoch.equals(mirror.epoch()) ->
                     cancelPairing(builder, List.of(new PlacementRefusal(server, reason, true)));
             case VmInput.Tick _ ->
-                    isServerUnhealthy(state.vm(), state.runRight(), context)
+                    usesUnhealthyComponent(state.vm(), state.replicaId(), context)
                                     && ServerEligibility.unavailabilityReason(
                                                     mirror.server(), context.view())
                                             .isEmpty()
@@ -102,47 +102,47 @@ final class BorrowedDisks {
 
     private static Decision<VmEvent, VmAction> cancelPairing(
             VmDecisionBuilder builder, List<PlacementRefusal> refusals) {
-        return builder.add(new VmEvent.NoPeerFound(builder.at(), refusals)).build();
+        return builder.addEvent(new VmEvent.NoPeerFound(builder.at(), refusals)).build();
     }
 
-    private static Decision<VmEvent, VmAction> borrowAndMigrate(
-            VmDecisionBuilder builder, Pairing state, RunRight mirror) {
+    private static Decision<VmEvent, VmAction> borrowDisksAndMigrate(
+            VmDecisionBuilder builder, Pairing state, ReplicaId mirror) {
         var context = builder.context();
         var unhealthyComponent =
-                context.view().worstUnhealthyComponent(state.runRight().server(), state.spec());
+                context.view().worstUnhealthyComponent(state.replicaId().server(), state.spec());
         if (unhealthyComponent.isEmpty()
-                || !ServerEligibility.canGoSolo(context.view(), state.runRight())
-                || !ServerEligibility.canGoSolo(context.view(), mirror)) {
+                || !ServerEligibility.canContinueWithoutPeer(context.view(), state.replicaId())
+                || !ServerEligibility.canContinueWithoutPeer(context.view(), mirror)) {
             return cancelPairing(builder, List.of());
         }
-        builder.add(
+        builder.addEvent(
                         new VmEvent.LocalDisksOutdated(
                                 context.at(),
-                                state.runRight(),
+                                state.replicaId(),
                                 mirror,
                                 ServerExplanation.unhealthyReason(unhealthyComponent.get())))
-                .addAction(new VmAction.BorrowDisks(state.runRight(), mirror));
-        return migrateToLender(builder, (Running) builder.state(), mirror).build();
+                .addAction(new VmAction.BorrowDisks(state.replicaId(), mirror));
+        return migrateToDiskLender(builder, (Running) builder.state(), mirror).build();
     }
 
     /**
      * Switches the guest to its mirror's disks. Returns empty if that is impossible, in which case
      * the VM must restart.
      */
-    static Optional<Decision<VmEvent, VmAction>> tryBorrow(
-            VmDecisionBuilder builder, RunRight primary, RunRight mirror, String reason) {
+    static Optional<Decision<VmEvent, VmAction>> tryBorrowDisks(
+            VmDecisionBuilder builder, ReplicaId primary, ReplicaId mirror, String reason) {
         var context = builder.context();
         if (!ServerEligibility.isIncarnationLive(context.view(), primary)
                 || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
             return Optional.empty();
         }
         // Ignoring the report is safe, because the server repeats it.
-        if (!ServerEligibility.canReceiveRunRight(context.view(), primary)
-                || !ServerEligibility.canReceiveRunRight(context.view(), mirror)) {
+        if (!ServerEligibility.isEligibleToRun(context.view(), primary)
+                || !ServerEligibility.isEligibleToRun(context.view(), mirror)) {
             return Optional.of(VmDecisionBuilder.ignored("one of the two servers may be down"));
         }
         return Optional.of(
-                builder.add(new VmEvent.LocalDisksOutdated(context.at(), primary, mirror, reason))
+                builder.addEvent(new VmEvent.LocalDisksOutdated(context.at(), primary, mirror, reason))
                         .addAction(new VmAction.BorrowDisks(primary, mirror))
                         .build());
     }
@@ -151,68 +151,68 @@ final class BorrowedDisks {
      * Handles an input while the VM borrows disks. Returns empty to fall back to {@link VmRunning}.
      */
     static Optional<Decision<VmEvent, VmAction>> whenRunning(
-            Running state, RunRight lender, VmDecisionContext context, VmInput input) {
+            Running state, ReplicaId diskLender, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.DiskFailed(var runRight, _, _) when runRight.equals(state.runRight()) ->
+            case VmInput.DiskFailed(var replicaId, _, _) when replicaId.equals(state.replicaId()) ->
                     Optional.of(
                             VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
             case VmInput.DiskStalled _ ->
                     Optional.of(
                             VmDecisionBuilder.ignored("the local disk copy is no longer in use"));
-            case VmInput.PeerLost(var claimant, var peer, var reason)
-                    when claimant.equals(state.runRight()) && peer.equals(lender) ->
+            case VmInput.PeerLost(var reporter, var peer, var reason)
+                    when reporter.equals(state.replicaId()) && peer.equals(diskLender) ->
                     Optional.of(
-                            restartAfterMirrorLoss(
+                            restartAfterDiskLenderLoss(
                                             new VmDecisionBuilder(context, state),
-                                            state.runRight(),
-                                            lender,
+                                            state.replicaId(),
+                                            diskLender,
                                             reason)
                                     .build());
             // The migration was aborted after the guest was sent, so neither side can resume it.
             case VmInput.GuestSent(var primary, var target)
-                    when primary.equals(state.runRight()) && target.equals(lender) ->
+                    when primary.equals(state.replicaId()) && target.equals(diskLender) ->
                     Optional.of(
-                            restartAfterMirrorLoss(
+                            restartAfterDiskLenderLoss(
                                             new VmDecisionBuilder(context, state),
                                             primary,
-                                            lender,
+                                            diskLender,
                                             "the guest had already been migrated")
                                     .build());
             case VmInput.PeerLost _, VmInput.SyncCompleted _ ->
-                    Optional.of(VmDecisionBuilder.ignored("running on the disks of " + lender));
+                    Optional.of(VmDecisionBuilder.ignored("running on the disks of " + diskLender));
             // There is no other copy, so the guest must wait until the lender's disks respond again
             // or are declared lost.
-            case VmInput.ReplicaHung(var runRight, _) when runRight.equals(lender) ->
+            case VmInput.ReplicaHung(var replicaId, _) when replicaId.equals(diskLender) ->
                     Optional.of(VmDecisionBuilder.ignored("there is no other disk copy"));
-            case VmInput.Tick _ when state.vm().secondarySearch().failures() == 0 ->
+            case VmInput.Tick _ when state.vm().pairingAttempts().failures() == 0 ->
                     Optional.of(
-                            migrateToLender(new VmDecisionBuilder(context, state), state, lender)
+                            migrateToDiskLender(new VmDecisionBuilder(context, state), state, diskLender)
                                     .build());
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     Optional.of(
-                            migrateToLender(new VmDecisionBuilder(context, state), state, lender)
+                            migrateToDiskLender(new VmDecisionBuilder(context, state), state, diskLender)
                                     .build());
             case VmInput.Tick _, VmInput.BackOffElapsed _, VmInput.Stabilized _ ->
-                    Optional.of(VmDecisionBuilder.ignored("running on the disks of " + lender));
+                    Optional.of(VmDecisionBuilder.ignored("running on the disks of " + diskLender));
             default ->
-                    VmSolo.failureReason(input, lender)
+                    VmSolo.failureReason(input, diskLender)
                             .map(reason ->
-                                    restartAfterMirrorLoss(
+                                    restartAfterDiskLenderLoss(
                                                     new VmDecisionBuilder(context, state),
-                                                    state.runRight(),
-                                                    lender,
+                                                    state.replicaId(),
+                                                    diskLender,
                                                     reason)
                                             .build());
         };
     }
 
-    private static VmDecisionBuilder restartAfterMirrorLoss(
-            VmDecisionBuilder builder, RunRight runRight, RunRight lender, String reason) {
+    private static VmDecisionBuilder restartAfterDiskLenderLoss(
+            VmDecisionBuilder builder, ReplicaId replicaId, ReplicaId diskLender, String reason) {
         return VmRecovery.killForRestart(
                 builder,
-                runRight,
+                replicaId,
                 "%s, and the mirror on server %s was lost: %s"
-                        .formatted(departureReason(builder, runRight), lender.server(), reason),
+                        .formatted(departureReason(builder, replicaId), diskLender.server(), reason),
                 true);
     }
 
@@ -220,116 +220,116 @@ final class BorrowedDisks {
      * Describes why the VM is leaving its server. The cause need not be a disk, because a failed
      * uplink also leads to borrowing.
      */
-    private static String departureReason(VmDecisionBuilder builder, RunRight runRight) {
+    private static String departureReason(VmDecisionBuilder builder, ReplicaId replicaId) {
         return builder.view()
-                        .worstUnhealthyComponent(runRight.server(), builder.vm().spec())
+                        .worstUnhealthyComponent(replicaId.server(), builder.vm().spec())
                         .isPresent()
-                ? EvacuationPolicy.departureReason(builder.vm(), runRight, builder.view())
-                : "the VM stopped using its disk copy on server %s".formatted(runRight.server());
+                ? EvacuationPolicy.departureReason(builder.vm(), replicaId, builder.view())
+                : "the VM stopped using its disk copy on server %s".formatted(replicaId.server());
     }
 
     // --- Migration to the lender's server ---
 
-    private static VmDecisionBuilder migrateToLender(
-            VmDecisionBuilder builder, Running state, RunRight lender) {
-        var refusal = migrationRefusal(state, lender, builder.context());
+    private static VmDecisionBuilder migrateToDiskLender(
+            VmDecisionBuilder builder, Running state, ReplicaId diskLender) {
+        var refusal = migrationRefusal(state, diskLender, builder.context());
         if (refusal.isPresent()) {
             var isAlreadyRecorded =
-                    state.vm().secondarySearch().refusals().equals(List.of(refusal.get()));
+                    state.vm().pairingAttempts().refusals().equals(List.of(refusal.get()));
             return isAlreadyRecorded
                     ? builder
-                    : builder.add(new VmEvent.NoPeerFound(builder.at(), List.of(refusal.get())));
+                    : builder.addEvent(new VmEvent.NoPeerFound(builder.at(), List.of(refusal.get())));
         }
-        builder.add(new VmEvent.PairGranted(builder.at(), state.runRight(), lender));
-        return builder.addAction(reserveMemory(state.vm(), lender))
-                .addAction(VmPairing.prepareSecondary((Syncing) builder.state()));
+        builder.addEvent(new VmEvent.PairGranted(builder.at(), state.replicaId(), diskLender));
+        return builder.addAction(reserveMemoryAction(state.vm(), diskLender))
+                .addAction(VmPairing.prepareSecondaryAction((Syncing) builder.state()));
     }
 
     private static Optional<PlacementRefusal> migrationRefusal(
-            Running state, RunRight lender, VmDecisionContext context) {
+            Running state, ReplicaId diskLender, VmDecisionContext context) {
         if (!state.vm().shouldRun()
-                || !ServerEligibility.canGoSolo(context.view(), state.runRight())
-                || !ServerEligibility.canGoSolo(context.view(), lender)) {
+                || !ServerEligibility.canContinueWithoutPeer(context.view(), state.replicaId())
+                || !ServerEligibility.canContinueWithoutPeer(context.view(), diskLender)) {
             return Optional.of(
-                    new PlacementRefusal(lender.server(), "currently not responding", false));
+                    new PlacementRefusal(diskLender.server(), "currently not responding", false));
         }
         var view = context.view();
         return PairEligibility.refusal(
                 state.vm(),
                 PairPurpose.MIGRATION,
                 view,
-                view.server(state.runRight().server()).orElseThrow(),
-                view.server(lender.server()).orElseThrow(),
+                view.server(state.replicaId().server()).orElseThrow(),
+                view.server(diskLender.server()).orElseThrow(),
                 List.of());
     }
 
     static Decision<VmEvent, VmAction> whenSyncing(
-            Syncing state, RunRight lender, VmDecisionContext context, VmInput input) {
+            Syncing state, ReplicaId diskLender, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
         return switch (input) {
             case VmInput.SecondaryReady(var secondary, var address)
-                    when secondary.equals(lender) && address.purpose() == PairPurpose.MIGRATION ->
+                    when secondary.equals(diskLender) && address.purpose() == PairPurpose.MIGRATION ->
                     VmDecisionBuilder.actionOnly(
-                            new VmAction.StartSync(state.primary(), lender, address));
+                            new VmAction.StartSync(state.primary(), diskLender, address));
             case VmInput.SyncAdvanced(var primary, var secondary, var stage, var percent)
                     when primary.equals(state.primary())
-                            && secondary.equals(lender)
+                            && secondary.equals(diskLender)
                             && VmPairing.shouldRecordProgress(state, stage, percent) ->
-                    builder.add(new VmEvent.SyncProgressed(context.at(), lender, stage, percent))
+                    builder.addEvent(new VmEvent.SyncProgressed(context.at(), diskLender, stage, percent))
                             .build();
             // The lender's server may recover shortly, and the primary repeats this report.
             case VmInput.GuestSent _
-                    when ServerEligibility.isIncarnationLive(context.view(), lender)
-                            && !ServerEligibility.canGoSolo(context.view(), lender) ->
+                    when ServerEligibility.isIncarnationLive(context.view(), diskLender)
+                            && !ServerEligibility.canContinueWithoutPeer(context.view(), diskLender) ->
                     VmDecisionBuilder.ignored("the target server is not responding");
             case VmInput.GuestSent(var primary, var target)
-                    when primary.equals(state.primary()) && target.equals(lender) ->
-                    onGuestSent(builder, state, lender).build();
+                    when primary.equals(state.primary()) && target.equals(diskLender) ->
+                    onGuestSent(builder, state, diskLender).build();
             // The primary has not yet received the command to borrow the disks.
             case VmInput.SyncCompleted(var primary, var secondary, _)
-                    when primary.equals(state.primary()) && secondary.equals(lender) ->
-                    VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, lender));
+                    when primary.equals(state.primary()) && secondary.equals(diskLender) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, diskLender));
             case VmInput.SyncFailed(var primary, var secondary, var reason)
-                    when primary.equals(state.primary()) && secondary.equals(lender) ->
+                    when primary.equals(state.primary()) && secondary.equals(diskLender) ->
                     abortMigration(builder, state, reason).build();
             case VmInput.ReservationRefused(var server, var epoch, var reason)
-                    when server.equals(lender.server()) && epoch.equals(lender.epoch()) ->
+                    when server.equals(diskLender.server()) && epoch.equals(diskLender.epoch()) ->
                     abortMigration(builder, state, reason).build();
-            case VmInput.Tick _ when context.view().isInMaintenance(lender.server()) ->
-                    abortMigration(builder, state, EvacuationPolicy.departureReason(lender))
+            case VmInput.Tick _ when context.view().isInMaintenance(diskLender.server()) ->
+                    abortMigration(builder, state, EvacuationPolicy.maintenanceReason(diskLender))
                             .build();
             case VmInput.Tick _, VmInput.BackOffElapsed _ ->
-                    VmDecisionBuilder.ignored("migrating to server " + lender.server());
+                    VmDecisionBuilder.ignored("migrating to server " + diskLender.server());
             default -> handleAsRunning(state, context, input);
         };
     }
 
     private static VmDecisionBuilder onGuestSent(
-            VmDecisionBuilder builder, Syncing state, RunRight lender) {
-        if (!ServerEligibility.canGoSolo(builder.view(), lender)) {
-            return restartAfterMirrorLoss(
+            VmDecisionBuilder builder, Syncing state, ReplicaId diskLender) {
+        if (!ServerEligibility.canContinueWithoutPeer(builder.view(), diskLender)) {
+            return restartAfterDiskLenderLoss(
                     abortMigration(builder, state, "the target server is not responding"),
                     state.primary(),
-                    lender,
+                    diskLender,
                     "currently not responding");
         }
         VmRecovery.beginFailover(
                 builder, state.primary(), departureReason(builder, state.primary()), false);
         return VmSolo.goSolo(
-                builder, lender, state.primary(), departureReason(builder, state.primary()));
+                builder, diskLender, state.primary(), departureReason(builder, state.primary()));
     }
 
     /** Aborts the migration. The guest keeps running on the borrowed disks. */
     static VmDecisionBuilder abortMigration(
             VmDecisionBuilder builder, Syncing state, String reason) {
-        var lender = state.secondary();
-        return builder.add(
+        var diskLender = state.secondary();
+        return builder.addEvent(
                         new VmEvent.PairAborted(
-                                builder.at(), state.primary(), lender, reason, true))
-                .addAction(new VmAction.BorrowDisks(state.primary(), lender))
+                                builder.at(), state.primary(), diskLender, reason, true))
+                .addAction(new VmAction.BorrowDisks(state.primary(), diskLender))
                 .addAction(
                         new VmAction.PrepareSecondary(
-                                lender,
+                                diskLender,
                                 state.primary(),
                                 PairPurpose.MIRROR,
                                 state.spec().atLevel(ProtectionLevel.RESTART),
@@ -356,14 +356,14 @@ final class BorrowedDisks {
         return builder.build();
     }
 
-    static List<VmAction> pendingActions(Vm vm, RunRight runRight) {
+    static List<VmAction> pendingActions(Vm vm, ReplicaId replicaId) {
         return vm.diskLender()
-                .map(lender ->
-                        vm.secondarySearch().failures() > 0
+                .map(diskLender ->
+                        vm.pairingAttempts().failures() > 0
                                 ? List.of(
-                                        new VmAction.BorrowDisks(runRight, lender),
-                                        SecondServerSearch.scheduleRetry(vm))
-                                : List.<VmAction>of(new VmAction.BorrowDisks(runRight, lender)))
+                                        new VmAction.BorrowDisks(replicaId, diskLender),
+                                        SecondServerSearch.retryAction(vm))
+                                : List.<VmAction>of(new VmAction.BorrowDisks(replicaId, diskLender)))
                 .orElse(List.of());
     }
 }

@@ -5,7 +5,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.spec.DiskKind;
@@ -24,7 +24,7 @@ public final class DiskGrowth {
     private DiskGrowth() {}
 
     public static boolean isGrowth(VmSpec current, VmSpec requested) {
-        return !current.disks().equals(requested.disks()) && isSameOrLarger(current, requested);
+        return !current.disks().equals(requested.disks()) && isUnchangedOrGrown(current, requested);
     }
 
     /** Returns why the disks cannot grow now. Growing them requires dropping the second copy. */
@@ -37,9 +37,9 @@ public final class DiskGrowth {
         }
         boolean isStorageFailing =
                 state.vm().diskLender().isPresent()
-                        || RunRights.current(state)
-                                .flatMap(runRight ->
-                                        EvacuationPolicy.unhealthyDisk(runRight.server(), view))
+                        || ReplicaIds.current(state)
+                                .flatMap(replicaId ->
+                                        EvacuationPolicy.unhealthyDisk(replicaId.server(), view))
                                 .isPresent();
         return Optional.of("its server's storage is failing or full").filter(_ -> isStorageFailing);
     }
@@ -48,35 +48,35 @@ public final class DiskGrowth {
      * Returns whether the disks are unchanged, apart from size increases that can be applied while
      * the VM runs.
      */
-    static boolean isSameOrLarger(VmSpec current, VmSpec requested) {
+    static boolean isUnchangedOrGrown(VmSpec current, VmSpec requested) {
         return current.disks().size() == requested.disks().size()
                 && IntStream.range(0, current.disks().size())
                         .allMatch(i ->
-                                isSameOrLarger(current.disks().get(i), requested.disks().get(i)));
+                                isUnchangedOrGrown(current.disks().get(i), requested.disks().get(i)));
     }
 
-    private static boolean isSameOrLarger(DiskSpec current, DiskSpec requested) {
+    private static boolean isUnchangedOrGrown(DiskSpec current, DiskSpec requested) {
         return current.equals(requested)
                 || (current.kind() == DiskKind.MIRRORED
-                        && !current.isInternal()
+                        && !current.isFirmwareStorage()
                         && !current.fastPath()
                         && requested.sizeMiB() > current.sizeMiB()
                         && current.withSizeMiB(requested.sizeMiB()).equals(requested));
     }
 
     static List<VmAction> pendingActions(VmState.Running state) {
-        return state.vm().isGrowing() && state.vm().mirror().isEmpty()
-                ? List.of(new VmAction.GrowDisks(state.runRight(), state.spec().disks()))
+        return state.vm().isResizingDisks() && state.vm().mirror().isEmpty()
+                ? List.of(new VmAction.GrowDisks(state.replicaId(), state.spec().disks()))
                 : List.of();
     }
 
     static Decision<VmEvent, VmAction> onDisksGrown(
             VmState.Running state, VmDecisionContext context, VmInput.DisksGrown report) {
         return pendingActions(state)
-                        .contains(new VmAction.GrowDisks(report.runRight(), report.disks()))
-                ? SecondServerSearch.advance(
+                        .contains(new VmAction.GrowDisks(report.replicaId(), report.disks()))
+                ? SecondServerSearch.searchIfNeeded(
                                 new VmDecisionBuilder(context, state)
-                                        .add(new VmEvent.DiskGrowthEnded(context.at())))
+                                        .addEvent(new VmEvent.DiskGrowthEnded(context.at())))
                         .build()
                 : VmDecisionBuilder.ignored("these sizes are not awaited");
     }

@@ -4,7 +4,7 @@ import dev.belay.decision.Decision;
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -18,21 +18,21 @@ import java.util.List;
 final class DiskJobs {
     private DiskJobs() {}
 
-    static Decision<VmEvent, VmAction> begin(
+    static Decision<VmEvent, VmAction> onJobStarted(
             VmState.Present state, VmDecisionContext context, DiskJob job) {
-        if (state.vm().jobs().contains(job) || !RunRights.isInService(state, job.replica())) {
+        if (state.vm().jobs().contains(job) || !ReplicaIds.isInService(state, job.replica())) {
             return VmDecisionBuilder.ignored("the job is known, or its disk copy is gone");
         }
         return new VmDecisionBuilder(context, state)
-                .add(new VmEvent.DiskJobBegan(context.at(), job))
+                .addEvent(new VmEvent.DiskJobBegan(context.at(), job))
                 .build();
     }
 
-    static Decision<VmEvent, VmAction> end(
+    static Decision<VmEvent, VmAction> onJobEnded(
             VmState.Present state, VmDecisionContext context, DiskJob job) {
         return state.vm().jobs().contains(job)
                 ? new VmDecisionBuilder(context, state)
-                        .add(new VmEvent.DiskJobEnded(context.at(), job))
+                        .addEvent(new VmEvent.DiskJobEnded(context.at(), job))
                         .build()
                 : VmDecisionBuilder.ignored("no such job");
     }
@@ -41,7 +41,7 @@ final class DiskJobs {
         return vm.jobs().stream().<VmAction>map(VmAction.CheckDiskJob::new).toList();
     }
 
-    static boolean mustDeferChanges(VmDecisionBuilder builder) {
+    static boolean mustDeferPlannedChanges(VmDecisionBuilder builder) {
         return DiskJobConflicts.mustDeferChanges(builder.state(), builder.view());
     }
 

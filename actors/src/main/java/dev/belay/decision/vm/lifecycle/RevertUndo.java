@@ -32,22 +32,22 @@ final class RevertUndo {
                     "VM '%s' was just changed or deleted by someone else. Review it and try again"
                             .formatted(name));
         }
-        if (vm.spec().isPinned()) {
+        if (vm.spec().isPinnedByLocalDisk()) {
             return conflict("VM '%s' has a local disk. Detach it first".formatted(name));
         }
-        var levelRejection = VmLevels.validate(undo.spec(), undo.spec().level());
+        var levelRejection = VmLevels.checkRequirements(undo.spec(), undo.spec().level());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }
         var at = builder.at();
-        builder.add(new VmEvent.RevertRequested(at, undo.spec(), false))
-                .add(new VmEvent.VmReverted(at));
-        return DiskChange.validate(
-                        DiskChange.withDisksOf(builder.vm(), undo.disks(), Optional.empty()),
+        builder.addEvent(new VmEvent.RevertRequested(at, undo.spec(), false))
+                .addEvent(new VmEvent.VmReverted(at));
+        return DiskChange.rejectionReason(
+                        DiskChange.withInheritedDisks(builder.vm(), undo.disks(), Optional.empty()),
                         undo.spec())
                 .<Decision<VmEvent, VmAction>>map(Decision::conflict)
                 .orElseGet(() ->
-                        builder.add(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
+                        builder.addEvent(new VmEvent.DisksInherited(at, undo.disks(), Optional.empty()))
                                 .build());
     }
 }

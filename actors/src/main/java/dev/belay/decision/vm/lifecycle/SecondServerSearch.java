@@ -10,7 +10,7 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
@@ -27,50 +27,50 @@ final class SecondServerSearch {
      * Starts a search if the VM needs a second server. If earlier attempts failed, the search is
      * scheduled with a delay.
      */
-    static VmDecisionBuilder advance(VmDecisionBuilder builder) {
+    static VmDecisionBuilder searchIfNeeded(VmDecisionBuilder builder) {
         if (!(builder.state() instanceof Running running)
-                || !shouldSearch(builder, running.runRight())) {
+                || !shouldSearch(builder, running.replicaId())) {
             return builder;
         }
-        return builder.vm().secondarySearch().failures() > 0
-                ? builder.addAction(scheduleRetry(builder.vm()))
+        return builder.vm().pairingAttempts().failures() > 0
+                ? builder.addAction(retryAction(builder.vm()))
                 : search(
                         builder,
-                        running.runRight(),
-                        ServerEligibility.reportedRefusals(
-                                builder.vm().secondarySearch().refusals()));
+                        running.replicaId(),
+                        ServerEligibility.refusalsReportedByServers(
+                                builder.vm().pairingAttempts().refusals()));
     }
 
-    private static boolean shouldSearch(VmDecisionBuilder builder, RunRight runRight) {
+    private static boolean shouldSearch(VmDecisionBuilder builder, ReplicaId replicaId) {
         var vm = builder.vm();
-        return !vm.isGrowing()
+        return !vm.isResizingDisks()
                 && (vm.needsSecondServer()
                         || (vm.mirror().isEmpty()
-                                && !DiskJobs.mustDeferChanges(builder)
-                                && EvacuationPolicy.shouldMigrate(vm, runRight, builder.view())));
+                                && !DiskJobs.mustDeferPlannedChanges(builder)
+                                && EvacuationPolicy.shouldMigrate(vm, replicaId, builder.view())));
     }
 
     /**
      * Searches again once the retry delay has elapsed. Servers that refused last time are tried
      * only if no other candidate exists.
      */
-    static VmDecisionBuilder retry(VmDecisionBuilder builder, RunRight runRight) {
-        if (!shouldSearch(builder, runRight)) {
+    static VmDecisionBuilder retry(VmDecisionBuilder builder, ReplicaId replicaId) {
+        if (!shouldSearch(builder, replicaId)) {
             return builder;
         }
         var vm = builder.vm();
         var view = builder.view();
-        var priorRefusals = ServerEligibility.reportedRefusals(vm.secondarySearch().refusals());
+        var priorRefusals = ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals());
         boolean hasUntriedCandidate =
                 PairEligibility.candidates(
                                 vm,
-                                choosePurpose(builder, runRight, priorRefusals),
+                                choosePurpose(builder, replicaId, priorRefusals),
                                 view,
-                                runRight,
+                                replicaId,
                                 priorRefusals)
                         .findAny()
                         .isPresent();
-        return search(builder, runRight, hasUntriedCandidate ? priorRefusals : List.of());
+        return search(builder, replicaId, hasUntriedCandidate ? priorRefusals : List.of());
     }
 
     /**
@@ -78,80 +78,80 @@ final class SecondServerSearch {
      * lockstep.
      */
     private static PairPurpose choosePurpose(
-            VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+            VmDecisionBuilder builder, ReplicaId replicaId, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
         var view = builder.view();
-        if (DiskJobs.mustDeferChanges(builder) && !vm.needsLockstep()) {
+        if (DiskJobs.mustDeferPlannedChanges(builder) && !vm.needsLockstep()) {
             return PairPurpose.MIRROR;
         }
-        if (EvacuationPolicy.isReadyToMigrate(vm, runRight, view) || !vm.needsSecondServer()) {
+        if (EvacuationPolicy.isReadyToMigrate(vm, replicaId, view) || !vm.needsSecondServer()) {
             return PairPurpose.MIGRATION;
         }
         boolean shouldFallBackToMirror =
                 vm.needsLockstep()
                         && vm.assumingLevel(ProtectionLevel.RESTART).needsMirror()
-                        && !PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, runRight, view)
+                        && !PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, replicaId, view)
                         // Do not fall back to a server that has not reported its QEMU version yet.
                         // It has just joined and may still qualify for lockstep.
                         && PairEligibility.candidates(
-                                        vm, PairPurpose.MIRROR, view, runRight, priorRefusals)
+                                        vm, PairPurpose.MIRROR, view, replicaId, priorRefusals)
                                 .anyMatch(server -> server.qemu().isPresent());
         return shouldFallBackToMirror ? PairPurpose.MIRROR : vm.pairPurpose();
     }
 
     static VmDecisionBuilder search(
-            VmDecisionBuilder builder, RunRight runRight, List<PlacementRefusal> priorRefusals) {
+            VmDecisionBuilder builder, ReplicaId replicaId, List<PlacementRefusal> priorRefusals) {
         var vm = builder.vm();
         var view = builder.view();
-        var purpose = choosePurpose(builder, runRight, priorRefusals);
+        var purpose = choosePurpose(builder, replicaId, priorRefusals);
         var candidate =
-                PairEligibility.candidates(vm, purpose, view, runRight, priorRefusals).findFirst();
+                PairEligibility.candidates(vm, purpose, view, replicaId, priorRefusals).findFirst();
         if (candidate.isPresent()) {
             var server = candidate.get().name();
             var firstStageOverride =
                     Optional.of(SyncStage.firstFor(purpose))
                             .filter(stage -> stage != vm.firstSyncStage());
-            return builder.add(
+            return builder.addEvent(
                             new VmEvent.PairingTried(
                                     builder.at(), server, priorRefusals, firstStageOverride))
                     .addAction(
                             new VmAction.Reserve(
                                     server,
                                     vm.epoch().next(),
-                                    PairEligibility.secondaryMiB(vm.spec(), purpose)));
+                                    PairEligibility.secondServerMemoryMiB(vm.spec(), purpose)));
         }
-        recordRefusals(builder, purpose, runRight, priorRefusals);
-        return priorRefusals.isEmpty() ? builder : builder.addAction(scheduleRetry(builder.vm()));
+        recordRefusals(builder, purpose, replicaId, priorRefusals);
+        return priorRefusals.isEmpty() ? builder : builder.addAction(retryAction(builder.vm()));
     }
 
     static void recordRefusals(
             VmDecisionBuilder builder,
             PairPurpose purpose,
-            RunRight runRight,
+            ReplicaId replicaId,
             List<PlacementRefusal> priorRefusals) {
         var refusals =
                 PairEligibility.refusals(
-                        builder.vm(), purpose, builder.view(), runRight, priorRefusals);
+                        builder.vm(), purpose, builder.view(), replicaId, priorRefusals);
         if (!(builder.state() instanceof Running)
-                || !builder.vm().secondarySearch().refusals().equals(refusals)) {
-            builder.add(new VmEvent.NoPeerFound(builder.at(), refusals));
+                || !builder.vm().pairingAttempts().refusals().equals(refusals)) {
+            builder.addEvent(new VmEvent.NoPeerFound(builder.at(), refusals));
         }
     }
 
-    static VmAction scheduleRetry(Vm vm) {
+    static VmAction retryAction(Vm vm) {
         return new VmAction.ScheduleBackOffEnd(retryDelay(vm), vm.epoch());
     }
 
     /** The first delays are short, because the VM is unprotected while it has no second copy. */
     private static Duration retryDelay(Vm vm) {
-        return Duration.ofSeconds(1L << Math.clamp(vm.secondarySearch().failures() - 2, 0, 4));
+        return Duration.ofSeconds(1L << Math.clamp(vm.pairingAttempts().failures() - 2, 0, 4));
     }
 
     static List<VmAction> pendingActions(Vm vm) {
         boolean isBackingOff =
-                vm.secondarySearch().failures() > 0
-                        || !ServerEligibility.reportedRefusals(vm.secondarySearch().refusals())
+                vm.pairingAttempts().failures() > 0
+                        || !ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals())
                                 .isEmpty();
-        return vm.needsSecondServer() && isBackingOff ? List.of(scheduleRetry(vm)) : List.of();
+        return vm.needsSecondServer() && isBackingOff ? List.of(retryAction(vm)) : List.of();
     }
 }

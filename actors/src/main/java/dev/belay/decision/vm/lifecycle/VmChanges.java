@@ -8,7 +8,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.state.DiskChange;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
@@ -49,12 +49,12 @@ final class VmChanges {
                     "VM '%s' was just changed by someone else. Review it and try again"
                             .formatted(requested.name()));
         }
-        if (bypassesLibvirt(vm.spec(), requested)) {
+        if (contradictsLibvirtDefinition(vm.spec(), requested)) {
             return unsupported(
                     "libvirt defines the hardware of VM '%1$s'. Stop the VM, edit it with virt-manager or virsh edit, then run belay vm change %1$s --from-libvirt on that server"
                             .formatted(requested.name()));
         }
-        var levelRejection = VmLevels.validate(requested, requested.level());
+        var levelRejection = VmLevels.checkRequirements(requested, requested.level());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }
@@ -69,40 +69,40 @@ final class VmChanges {
      * Returns whether the requested spec would no longer match the domain definition of an adopted
      * (libvirt-launched) VM.
      */
-    private static boolean bypassesLibvirt(VmSpec current, VmSpec requested) {
+    private static boolean contradictsLibvirtDefinition(VmSpec current, VmSpec requested) {
         if (current.adopted().isEmpty() || !current.adopted().equals(requested.adopted())) {
             return current.adopted().isPresent() != requested.adopted().isPresent();
         }
-        return !DiskGrowth.isSameOrLarger(current, requested)
-                || !withoutAddresses(current)
+        return !DiskGrowth.isUnchangedOrGrown(current, requested)
+                || !withoutNicAddresses(current)
                         .equals(
-                                withoutAddresses(requested)
+                                withoutNicAddresses(requested)
                                         .withManagementSettingsOf(current)
                                         .withPlacement(current.placement())
                                         .withShutdown(current.shutdown())
                                         .withDisks(current.disks()));
     }
 
-    private static VmSpec withoutAddresses(VmSpec spec) {
+    private static VmSpec withoutNicAddresses(VmSpec spec) {
         return spec.withNics(
                 spec.nics().stream().map(nic -> nic.withAddress(Optional.empty())).toList());
     }
 
     private static Decision<VmEvent, VmAction> changeWhileStopped(
             VmDecisionBuilder builder, VmSpec requested) {
-        var rejectionReason = DiskChange.validate(builder.vm(), requested);
+        var rejectionReason = DiskChange.rejectionReason(builder.vm(), requested);
         if (rejectionReason.isPresent()) {
             return unsupported(rejectionReason.get());
         }
         boolean isWaiting = builder.state() instanceof Waiting;
-        builder.add(new VmEvent.SpecChanged(builder.at(), requested));
-        return (isWaiting ? VmPlacement.advance(builder, List.of()) : builder).build();
+        builder.addEvent(new VmEvent.SpecChanged(builder.at(), requested));
+        return (isWaiting ? VmPlacement.placeOrStop(builder, List.of()) : builder).build();
     }
 
     private static Decision<VmEvent, VmAction> changeWhileRunning(
             Present state, VmDecisionBuilder builder, VmSpec requested) {
-        var spec = state.spec();
-        var restartFields = changesRequiringRestart(spec, requested);
+        var current = state.spec();
+        var restartFields = changesRequiringRestart(current, requested);
         if (!restartFields.isEmpty()) {
             return conflict(
                     "VM '%1$s' must be stopped to change its %2$s. Run belay vm stop %1$s --wait, repeat this change, then run belay vm start %1$s"
@@ -115,43 +115,43 @@ final class VmChanges {
                                     "VM '%s' is changing state. Try again in a moment"
                                             .formatted(requested.name())));
         }
-        boolean isGrowing = !requested.disks().equals(spec.disks());
-        var growthObstacle =
-                DiskGrowth.rejectionReason(state, builder.view()).filter(_ -> isGrowing);
-        if (growthObstacle.isPresent()) {
+        boolean areDisksGrowing = !requested.disks().equals(current.disks());
+        var growthRejection =
+                DiskGrowth.rejectionReason(state, builder.view()).filter(_ -> areDisksGrowing);
+        if (growthRejection.isPresent()) {
             return conflict(
                     "Cannot resize the disks of VM '%s' while %s. Try again later"
-                            .formatted(requested.name(), growthObstacle.get()));
+                            .formatted(requested.name(), growthRejection.get()));
         }
-        boolean isIsoChanged = !requested.cdroms().equals(spec.cdroms());
-        var isoRejection = isIsoChanged ? isoChangeRejection(state) : Optional.<String>empty();
+        boolean isIsoChanged = !requested.cdroms().equals(current.cdroms());
+        var isoRejection = isIsoChanged ? isoRejectionTemplate(state) : Optional.<String>empty();
         if (isoRejection.isPresent()) {
             return conflict(isoRejection.get().formatted(requested.name()));
         }
-        var excludedReplica =
+        var misplacedReplica =
                 Stream.concat(
-                                RunRights.current(state).stream(),
-                                RunRights.secondary(state).stream())
-                        .filter(runRight -> !requested.placement().allows(runRight.server()))
+                                ReplicaIds.current(state).stream(),
+                                ReplicaIds.secondary(state).stream())
+                        .filter(replicaId -> !requested.placement().allows(replicaId.server()))
                         .findFirst();
-        if (excludedReplica.isPresent()) {
+        if (misplacedReplica.isPresent()) {
             return conflict(
                     "VM '%s' is currently on %s, which is not listed in placement.only"
-                            .formatted(requested.name(), excludedReplica.get().server()));
+                            .formatted(requested.name(), misplacedReplica.get().server()));
         }
-        var specAtCurrentLevel = requested.atLevel(spec.level());
-        if (!specAtCurrentLevel.equals(spec)) {
-            builder.add(new VmEvent.SpecChanged(builder.at(), specAtCurrentLevel));
+        var specAtCurrentLevel = requested.atLevel(current.level());
+        if (!specAtCurrentLevel.equals(current)) {
+            builder.addEvent(new VmEvent.SpecChanged(builder.at(), specAtCurrentLevel));
         }
-        if (isGrowing) {
-            builder.add(new VmEvent.DiskGrowthBegan(builder.at()));
+        if (areDisksGrowing) {
+            builder.addEvent(new VmEvent.DiskGrowthBegan(builder.at()));
         }
         if (isIsoChanged) {
-            RunRights.current(state)
-                    .ifPresent(runRight ->
-                            builder.addAction(new VmAction.SetIsos(runRight, requested.cdroms())));
+            ReplicaIds.current(state)
+                    .ifPresent(replicaId ->
+                            builder.addAction(new VmAction.SetIsos(replicaId, requested.cdroms())));
         }
-        return requested.level() == spec.level()
+        return requested.level() == current.level()
                 ? builder.build()
                 : VmLevels.changeLevel((Present) builder.state(), builder, requested.level());
     }
@@ -160,13 +160,13 @@ final class VmChanges {
      * Returns an error message template if the guest exists on two servers. The two copies would
      * read different data after an ISO change.
      */
-    private static Optional<String> isoChangeRejection(Present state) {
-        if (state instanceof Syncing s && s.purpose() == PairPurpose.MIGRATION) {
+    private static Optional<String> isoRejectionTemplate(Present state) {
+        if (state instanceof Syncing syncing && syncing.purpose() == PairPurpose.MIGRATION) {
             return Optional.of("VM '%s' is being live-migrated. Try again in a moment");
         }
         boolean isLockstepPair =
                 state instanceof Lockstep
-                        || (state instanceof Syncing s && s.purpose() == PairPurpose.LOCKSTEP);
+                        || (state instanceof Syncing syncing && syncing.purpose() == PairPurpose.LOCKSTEP);
         return isLockstepPair
                 ? Optional.of(
                         "Cannot change an ISO while VM '%1$s' is in lockstep, because both instances would have to switch at the same instant. Run belay vm protect %1$s --level component --wait, repeat this change, then run belay vm protect %1$s --level system")
@@ -186,9 +186,9 @@ final class VmChanges {
                 current.disks().stream().anyMatch(DiskSpec::fastPath)
                         ? "disks (fastPath disks cannot grow online)"
                         : "disks",
-                DiskGrowth.isSameOrLarger(current, requested));
+                DiskGrowth.isUnchangedOrGrown(current, requested));
         addUnlessEqual(fields, "NICs", current.nics().equals(requested.nics()));
-        if (DiskGrowth.isSameOrLarger(current, requested)
+        if (DiskGrowth.isUnchangedOrGrown(current, requested)
                 && current.nics().equals(requested.nics())
                 && driveNames(current).equals(driveNames(requested))) {
             addUnlessEqual(fields, "device slots", current.slots().equals(requested.slots()));

@@ -25,7 +25,7 @@ final class VmCreation {
 
     static Decision<VmEvent, VmAction> create(
             Absent state, VmDecisionContext context, VmInput.Create request) {
-        return VmLevels.validate(request.spec(), request.spec().level())
+        return VmLevels.checkRequirements(request.spec(), request.spec().level())
                 .<Decision<VmEvent, VmAction>>map(rejection -> rejection)
                 .orElseGet(() ->
                         startIfRequested(
@@ -36,18 +36,18 @@ final class VmCreation {
     static Decision<VmEvent, VmAction> create(
             Absent state, VmDecisionContext context, VmInput.CreateWithDisks request) {
         var spec = request.spec();
-        var levelRejection = VmLevels.validate(spec, spec.level());
+        var levelRejection = VmLevels.checkRequirements(spec, spec.level());
         if (levelRejection.isPresent()) {
             return levelRejection.get();
         }
-        var previousOwner = request.available().vm();
-        var previousNameIfDifferent =
+        var previousOwner = request.diskSource().vm();
+        var renamedFrom =
                 Optional.of(previousOwner).filter(name -> !name.equals(spec.name()));
         var candidates =
-                request.available().orphanedDisks().stream()
+                request.diskSource().orphanedDisks().stream()
                         .filter(orphaned -> !orphaned.detached())
                         .filter(orphaned ->
-                                previousNameIfDifferent.isPresent()
+                                renamedFrom.isPresent()
                                         || state.orphanedDisks().contains(orphaned))
                         .toList();
         var selected =
@@ -60,7 +60,7 @@ final class VmCreation {
         if (selected.isEmpty()) {
             return reject(noMatchMessage(previousOwner, request.ownerEpoch(), candidates));
         }
-        var oldDiskNames = names(selected.get().disks());
+        var oldDiskNames = diskNames(selected.get().disks());
         if (spec.mirroredDiskIndexes().stream()
                 .noneMatch(i -> oldDiskNames.contains(spec.disks().get(i).name()))) {
             return reject(
@@ -69,32 +69,32 @@ final class VmCreation {
         }
         var builder = builderWithNewVm(state, context, spec, request.start());
         var rejection =
-                DiskChange.validate(
-                        DiskChange.withDisksOf(
-                                builder.vm(), selected.get(), previousNameIfDifferent),
+                DiskChange.rejectionReason(
+                        DiskChange.withInheritedDisks(
+                                builder.vm(), selected.get(), renamedFrom),
                         spec);
         return rejection.isPresent()
                 ? reject(rejection.get())
                 : startIfRequested(
-                        builder.add(
+                        builder.addEvent(
                                 new VmEvent.DisksInherited(
-                                        context.at(), selected.get(), previousNameIfDifferent)),
+                                        context.at(), selected.get(), renamedFrom)),
                         request.start());
     }
 
     private static VmDecisionBuilder builderWithNewVm(
-            Absent state, VmDecisionContext context, VmSpec spec, boolean start) {
+            Absent state, VmDecisionContext context, VmSpec spec, boolean shouldStart) {
         return new VmDecisionBuilder(context, state)
-                .add(
+                .addEvent(
                         new VmEvent.VmCreated(
                                 context.at(),
                                 spec,
-                                start ? DesiredState.RUNNING : DesiredState.STOPPED));
+                                shouldStart ? DesiredState.RUNNING : DesiredState.STOPPED));
     }
 
     private static Decision<VmEvent, VmAction> startIfRequested(
-            VmDecisionBuilder builder, boolean start) {
-        return (start ? VmPlacement.advance(builder, List.of()) : builder).build();
+            VmDecisionBuilder builder, boolean shouldStart) {
+        return (shouldStart ? VmPlacement.placeOrStop(builder, List.of()) : builder).build();
     }
 
     private static String noMatchMessage(
@@ -117,13 +117,13 @@ final class VmCreation {
         return "%s (%s on %s)"
                 .formatted(
                         orphaned.lastEpoch(),
-                        String.join(", ", names(orphaned.disks())),
+                        String.join(", ", diskNames(orphaned.disks())),
                         orphaned.upToDateServers().stream()
                                 .map(ServerName::value)
                                 .collect(joining(" and ")));
     }
 
-    private static List<String> names(List<DiskSpec> disks) {
+    private static List<String> diskNames(List<DiskSpec> disks) {
         return disks.stream().map(DiskSpec::name).toList();
     }
 

@@ -52,7 +52,7 @@ final class VmDecisionBuilder {
         return ((Present) state).vm();
     }
 
-    VmDecisionBuilder add(VmEvent event) {
+    VmDecisionBuilder addEvent(VmEvent event) {
         events.add(event);
         state = VmEventHandler.apply(state, event);
         return this;
@@ -64,7 +64,7 @@ final class VmDecisionBuilder {
     }
 
     VmDecisionBuilder addAll(Accepted<VmEvent, VmAction> decision) {
-        decision.events().forEach(this::add);
+        decision.events().forEach(this::addEvent);
         decision.actions().forEach(this::addAction);
         return this;
     }
@@ -76,7 +76,7 @@ final class VmDecisionBuilder {
 
     VmDecisionBuilder addReportSteps(List<Step> steps) {
         return vm().failover().isPresent() && !steps.isEmpty()
-                ? add(new VmEvent.FailoverAdvanced(context.at(), steps))
+                ? addEvent(new VmEvent.FailoverAdvanced(context.at(), steps))
                 : this;
     }
 

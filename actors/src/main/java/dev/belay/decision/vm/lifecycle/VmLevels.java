@@ -32,11 +32,11 @@ public final class VmLevels {
 
     /** Returns why no server could ever run this spec at its level. */
     public static Optional<String> unsupportedReason(VmSpec spec) {
-        return validate(spec, spec.level()).map(Rejected::message);
+        return checkRequirements(spec, spec.level()).map(Rejected::message);
     }
 
     /** Returns a rejection if the spec is incompatible with the level, regardless of the server. */
-    static Optional<Rejected<VmEvent, VmAction>> validate(VmSpec spec, ProtectionLevel level) {
+    static Optional<Rejected<VmEvent, VmAction>> checkRequirements(VmSpec spec, ProtectionLevel level) {
         if (level != ProtectionLevel.RESTART && spec.runsOnXen()) {
             return reject(
                     "A Xen guest supports only level RESTART. For a higher level, release it and run belay vm import on a KVM server");
@@ -107,13 +107,13 @@ public final class VmLevels {
     public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM
                 || spec.nics().stream().anyMatch(nic -> nic.ipv6() == Ipv6.HELD)
-                || (spec.address().isEmpty() && !spec.cloudNetwork().configuresOnlyIpv6())
+                || (spec.firstAddress().isEmpty() && !spec.cloudNetwork().configuresOnlyIpv6())
                 || !spec.addresses().allMatch(address -> address.contains(":"))) {
             return Optional.empty();
         }
         return Optional.of(
                 "Clients cannot reach the VM at %s because level system drops IPv6. Set ipv6: held on its NIC, give it an IPv4 address, or lower its level (belay vm protect %s --level component)."
-                        .formatted(spec.address().orElse("its address"), spec.name()));
+                        .formatted(spec.firstAddress().orElse("its address"), spec.name()));
     }
 
     /** Returns a warning if the configuration is allowed in lockstep but has not been tested. */
@@ -149,7 +149,7 @@ public final class VmLevels {
         if (spec.level() == level) {
             return VmDecisionBuilder.ignored("level is already %s".formatted(level));
         }
-        var rejection = validate(spec, level);
+        var rejection = checkRequirements(spec, level);
         if (rejection.isPresent()) {
             return rejection.get();
         }
@@ -157,7 +157,7 @@ public final class VmLevels {
             builder.addAction(
                     new VmAction.Release(pairing.candidate(), pairing.vm().epoch().next()));
         }
-        builder.add(new VmEvent.LevelChanged(builder.at(), level));
+        builder.addEvent(new VmEvent.LevelChanged(builder.at(), level));
         return switch (builder.state()) {
             case Syncing s ->
                     VmPairing.abortSync(
@@ -166,13 +166,13 @@ public final class VmLevels {
                                     "protection level changed to %s".formatted(level),
                                     false)
                             .build();
-            case Present _ when DiskJobs.mustDeferChanges(builder) -> builder.build();
+            case Present _ when DiskJobs.mustDeferPlannedChanges(builder) -> builder.build();
             case Lockstep s when !s.vm().needsLockstep() ->
                     VmSolo.leaveLockstep(builder, s).build();
             case GoingSolo _ -> builder.build();
             case VmState.Running s when s.vm().needsLockstep() && s.vm().mirror().isPresent() ->
                     VmMirror.replaceWithLockstep(builder, s).build();
-            default -> SecondServerSearch.advance(builder).build();
+            default -> SecondServerSearch.searchIfNeeded(builder).build();
         };
     }
 }

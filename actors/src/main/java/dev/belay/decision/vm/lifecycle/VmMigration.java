@@ -8,7 +8,7 @@ import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Pairing;
@@ -16,7 +16,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
@@ -30,21 +30,21 @@ import java.util.Optional;
 final class VmMigration {
     private VmMigration() {}
 
-    static Decision<VmEvent, VmAction> request(
+    static Decision<VmEvent, VmAction> onRequest(
             Present state, VmDecisionContext context, ServerName to) {
         var vm = state.vm();
-        var runRight = runningReplica(state);
-        if (runRight.isEmpty() || !vm.shouldRun()) {
+        var replicaId = runningReplica(state);
+        if (replicaId.isEmpty() || !vm.shouldRun()) {
             return reject(
                     "VM '%s' is not running. To control where it starts, set its 'placement'"
                             .formatted(vm.spec().name()));
         }
-        if (runRight.get().server().equals(to)) {
+        if (replicaId.get().server().equals(to)) {
             return vm.migrationTarget().isPresent()
                     ? recordRequest(state, context, Optional.empty())
                     : VmDecisionBuilder.ignored("already running there");
         }
-        return migrationObstacle(state, runRight.get(), context, to)
+        return migrationObstacle(state, replicaId.get(), context, to)
                 .map(reason ->
                         reject(
                                 "Cannot migrate VM '%s' to server %s: %s"
@@ -52,26 +52,26 @@ final class VmMigration {
                 .orElseGet(() -> recordRequest(state, context, Optional.of(to)));
     }
 
-    private static Optional<RunRight> runningReplica(Present state) {
+    private static Optional<ReplicaId> runningReplica(Present state) {
         return state instanceof Running
                         || state instanceof Pairing
                         || state instanceof Syncing
                         || state instanceof Lockstep
-                ? RunRights.current(state)
+                ? ReplicaIds.current(state)
                 : Optional.empty();
     }
 
     private static Optional<String> migrationObstacle(
-            Present state, RunRight runRight, VmDecisionContext context, ServerName to) {
+            Present state, ReplicaId replicaId, VmDecisionContext context, ServerName to) {
         var vm = state.vm();
         if (context.view().server(to).isEmpty()) {
             return Optional.of("no such server in this cluster");
         }
-        if (vm.spec().isPinned()) {
-            return Optional.of("the VM's local disk is on server " + runRight.server());
+        if (vm.spec().isPinnedByLocalDisk()) {
+            return Optional.of("the VM's local disk is on server " + replicaId.server());
         }
-        if (state instanceof Lockstep s && s.secondary().server().equals(to)) {
-            return ServerEligibility.canGoSolo(context.view(), s.secondary())
+        if (state instanceof Lockstep lockstep && lockstep.secondary().server().equals(to)) {
+            return ServerEligibility.canContinueWithoutPeer(context.view(), lockstep.secondary())
                     ? Optional.empty()
                     : Optional.of("not responding");
         }
@@ -79,9 +79,9 @@ final class VmMigration {
                 vm.spec().level() == ProtectionLevel.SYSTEM
                         ? PairPurpose.LOCKSTEP
                         : PairPurpose.MIGRATION;
-        return PairEligibility.refusals(vm, purpose, context.view(), runRight, List.of()).stream()
+        return PairEligibility.refusals(vm, purpose, context.view(), replicaId, List.of()).stream()
                 .filter(refusal ->
-                        refusal.server().equals(to) || refusal.server().equals(runRight.server()))
+                        refusal.server().equals(to) || refusal.server().equals(replicaId.server()))
                 .map(PlacementRefusal::explanation)
                 .findFirst();
     }
@@ -89,7 +89,7 @@ final class VmMigration {
     private static Decision<VmEvent, VmAction> recordRequest(
             Present state, VmDecisionContext context, Optional<ServerName> to) {
         return new VmDecisionBuilder(context, state)
-                .add(new VmEvent.MigrationRequested(context.at(), to))
+                .addEvent(new VmEvent.MigrationRequested(context.at(), to))
                 .build();
     }
 
@@ -106,18 +106,18 @@ final class VmMigration {
         return state.vm()
                 .migrationTarget()
                 .filter(to ->
-                        state.vm().secondarySearch().failures()
+                        state.vm().pairingAttempts().failures()
                                         >= EvacuationPolicy.MAX_MIGRATION_ATTEMPTS
                                 // A replica that is still terminating on the target is only a
                                 // temporary obstacle.
                                 || (state.vm().terminatingReplicas().stream()
                                                 .noneMatch(replica -> replica.server().equals(to))
-                                        && migrationObstacle(state, state.runRight(), context, to)
+                                        && migrationObstacle(state, state.replicaId(), context, to)
                                                 .isPresent()))
                 .isPresent();
     }
 
     static VmDecisionBuilder cancel(VmDecisionBuilder builder) {
-        return builder.add(new VmEvent.MigrationRequested(builder.at(), Optional.empty()));
+        return builder.addEvent(new VmEvent.MigrationRequested(builder.at(), Optional.empty()));
     }
 }

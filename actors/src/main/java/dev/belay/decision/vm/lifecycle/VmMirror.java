@@ -6,13 +6,13 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.ServerEligibility;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -41,13 +41,13 @@ final class VmMirror {
     private VmMirror() {}
 
     static VmDecisionBuilder onMirrorSynced(
-            VmDecisionBuilder builder, RunRight primary, RunRight mirror) {
-        return builder.add(new VmEvent.MirrorReached(builder.at(), primary, mirror))
-                .addAction(scheduleStabilized(mirror));
+            VmDecisionBuilder builder, ReplicaId primary, ReplicaId mirror) {
+        return builder.addEvent(new VmEvent.MirrorReached(builder.at(), primary, mirror))
+                .addAction(scheduleFailureCountReset(mirror));
     }
 
-    private static VmAction scheduleStabilized(RunRight mirror) {
-        return new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, mirror.epoch());
+    private static VmAction scheduleFailureCountReset(ReplicaId mirror) {
+        return new VmAction.ScheduleFailureCountReset(VmRecovery.STABLE_RUN_TIME, mirror.epoch());
     }
 
     /**
@@ -64,7 +64,7 @@ final class VmMirror {
     }
 
     private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
-            Running state, RunRight mirror, VmDecisionContext context, VmInput input) {
+            Running state, ReplicaId mirror, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
         var preemptiveMigration =
                 input instanceof VmInput.Tick || input instanceof VmInput.BackOffElapsed
@@ -77,33 +77,33 @@ final class VmMirror {
     }
 
     private static Optional<Decision<VmEvent, VmAction>> whenMirrored(
-            VmDecisionBuilder builder, Running state, RunRight mirror, VmInput input) {
+            VmDecisionBuilder builder, Running state, ReplicaId mirror, VmInput input) {
         var context = builder.context();
         return switch (input) {
-            case VmInput.PeerLost(var claimant, var peer, var reason)
-                    when claimant.equals(state.runRight()) && peer.equals(mirror) ->
+            case VmInput.PeerLost(var reporter, var peer, var reason)
+                    when reporter.equals(state.replicaId()) && peer.equals(mirror) ->
                     // The journal would reject SoloGranted for a lost server. The loss arrives
                     // separately, as ServerLost.
                     Optional.of(
-                            ServerEligibility.canReceiveRunRight(context.view(), claimant)
-                                    ? dropMirror(builder, state.runRight(), reason).build()
+                            ServerEligibility.isEligibleToRun(context.view(), reporter)
+                                    ? dropMirror(builder, state.replicaId(), reason).build()
                                     : VmDecisionBuilder.ignored("its server is down or suspect"));
-            case VmInput.PeerLost(var claimant, _, _) when claimant.equals(mirror) ->
+            case VmInput.PeerLost(var reporter, _, _) when reporter.equals(mirror) ->
                     Optional.of(
                             VmDecisionBuilder.ignored(
                                     "a mirror cannot take over; only the primary may report a lost partner"));
-            case VmInput.DiskFailed(var runRight, var disk, var reason)
-                    when runRight.equals(state.runRight())
+            case VmInput.DiskFailed(var replicaId, var disk, var reason)
+                    when replicaId.equals(state.replicaId())
                             && PairEligibility.areAllDisksMirrored(state.vm()) ->
-                    BorrowedDisks.tryBorrow(
+                    BorrowedDisks.tryBorrowDisks(
                             builder,
-                            state.runRight(),
+                            state.replicaId(),
                             mirror,
                             "disk %s failed: %s".formatted(disk, reason));
             // A stall never causes a restart, because the guest can continue when its disk responds
             // again.
-            case VmInput.DiskStalled(var runRight, var reason)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.DiskStalled(var replicaId, var reason)
+                    when replicaId.equals(state.replicaId()) ->
                     Optional.of(
                             Optional.of(state.vm())
                                     .filter(PairEligibility::areAllDisksMirrored)
@@ -112,26 +112,26 @@ final class VmMirror {
                                                             mirror.server(), context.view())
                                                     .isEmpty())
                                     .flatMap(_ ->
-                                            BorrowedDisks.tryBorrow(
-                                                    builder, runRight, mirror, reason))
+                                            BorrowedDisks.tryBorrowDisks(
+                                                    builder, replicaId, mirror, reason))
                                     .orElseGet(
                                             () -> VmDecisionBuilder.ignored("no usable mirror")));
             case VmInput.SyncCompleted(var primary, var secondary, _)
-                    when primary.equals(state.runRight()) && secondary.equals(mirror) ->
+                    when primary.equals(state.replicaId()) && secondary.equals(mirror) ->
                     Optional.of(VmDecisionBuilder.ignored("mirror already recorded"));
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(mirror.epoch())
-                            && state.vm().secondarySearch().failures() > 0 ->
+                            && state.vm().pairingAttempts().failures() > 0 ->
                     // A stable mirror must not reset the count of failed attempts to leave this
                     // server.
                     Optional.of(
-                            EvacuationPolicy.shouldLeave(
-                                            state.vm(), state.runRight().server(), context.view())
-                                    ? VmDecisionBuilder.actionOnly(scheduleStabilized(mirror))
-                                    : builder.add(new VmEvent.VmStabilized(context.at(), epoch))
+                            EvacuationPolicy.shouldLeaveServer(
+                                            state.vm(), state.replicaId().server(), context.view())
+                                    ? VmDecisionBuilder.actionOnly(scheduleFailureCountReset(mirror))
+                                    : builder.addEvent(new VmEvent.VmStabilized(context.at(), epoch))
                                             .build());
-            case VmInput.Tick _ when DiskJobs.mustDeferChanges(builder) -> Optional.empty();
-            case VmInput.Tick _ when state.vm().isGrowing() ->
+            case VmInput.Tick _ when DiskJobs.mustDeferPlannedChanges(builder) -> Optional.empty();
+            case VmInput.Tick _ when state.vm().isResizingDisks() ->
                     Optional.of(
                             dropMirrorIfSafe(builder, state, "a disk is being resized").build());
             case VmInput.Tick _ when context.view().isInMaintenance(mirror.server()) ->
@@ -139,17 +139,17 @@ final class VmMirror {
                             dropMirrorIfSafe(
                                             builder,
                                             state,
-                                            EvacuationPolicy.departureReason(mirror))
+                                            EvacuationPolicy.maintenanceReason(mirror))
                                     .build());
             case VmInput.Tick _
                     when EvacuationPolicy.isReadyToMigrate(
-                            state.vm(), state.runRight(), context.view()) ->
+                            state.vm(), state.replicaId(), context.view()) ->
                     Optional.of(
                             dropMirrorIfSafe(
                                             builder,
                                             state,
                                             EvacuationPolicy.departureReason(
-                                                    state.vm(), state.runRight(), context.view()))
+                                                    state.vm(), state.replicaId(), context.view()))
                                     .build());
             case VmInput.Tick _ when state.vm().needsLockstep() ->
                     Optional.of(replaceWithLockstep(builder, state).build());
@@ -167,9 +167,9 @@ final class VmMirror {
     static VmDecisionBuilder dropMirrorIfSafe(
             VmDecisionBuilder builder, Running state, String reason) {
         // The only up-to-date copy must never be marked outdated.
-        return ServerEligibility.canGoSolo(builder.view(), state.runRight())
+        return ServerEligibility.canContinueWithoutPeer(builder.view(), state.replicaId())
                         && state.vm().diskLender().isEmpty()
-                ? dropMirror(builder, state.runRight(), reason)
+                ? dropMirror(builder, state.replicaId(), reason)
                 : builder;
     }
 
@@ -179,24 +179,24 @@ final class VmMirror {
      */
     static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
         if (PairEligibility.hasCandidate(
-                builder.vm(), PairPurpose.LOCKSTEP, state.runRight(), builder.view())) {
+                builder.vm(), PairPurpose.LOCKSTEP, state.replicaId(), builder.view())) {
             return dropMirrorIfSafe(
                     builder, state, "replacing the mirror with a lockstep secondary");
         }
         var priorRefusals =
-                ServerEligibility.reportedRefusals(builder.vm().secondarySearch().refusals());
+                ServerEligibility.refusalsReportedByServers(builder.vm().pairingAttempts().refusals());
         SecondServerSearch.recordRefusals(
-                builder, PairPurpose.LOCKSTEP, state.runRight(), priorRefusals);
+                builder, PairPurpose.LOCKSTEP, state.replicaId(), priorRefusals);
         return builder;
     }
 
     /** Marks the mirror as outdated and lets the guest continue without it. */
     private static VmDecisionBuilder dropMirror(
-            VmDecisionBuilder builder, RunRight primary, String reason) {
+            VmDecisionBuilder builder, ReplicaId primary, String reason) {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.add(new VmEvent.SoloGranted(builder.at(), primary, mirror, reason))
+                        builder.addEvent(new VmEvent.SoloGranted(builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.GoSolo(primary, mirror))
                                 .addAction(new VmAction.StopReplica(mirror, true)))
                 .orElse(builder);
@@ -207,10 +207,10 @@ final class VmMirror {
             VmState.FailingOver state, VmDecisionContext context, VmInput input) {
         return state.vm()
                 .mirror()
-                .filter(mirror -> RunRights.isTerminatedOrLost(input, mirror))
+                .filter(mirror -> ReplicaIds.isTerminatedOrLost(input, mirror))
                 .map(mirror ->
                         new VmDecisionBuilder(context, state)
-                                .add(
+                                .addEvent(
                                         new VmEvent.MirrorEnded(
                                                 context.at(),
                                                 state.lostReplica(),
@@ -240,12 +240,12 @@ final class VmMirror {
                     actions.add(VmActions.checkRunning(vm, mirror));
                     actions.add(VmActions.checkIncarnation(mirror));
                     actions.add(VmActions.reserve(mirror, 0));
-                    if (vm.secondarySearch().failures() > 0) {
-                        actions.add(scheduleStabilized(mirror));
+                    if (vm.pairingAttempts().failures() > 0) {
+                        actions.add(scheduleFailureCountReset(mirror));
                     }
-                    if (!ServerEligibility.reportedRefusals(vm.secondarySearch().refusals())
+                    if (!ServerEligibility.refusalsReportedByServers(vm.pairingAttempts().refusals())
                             .isEmpty()) {
-                        actions.add(SecondServerSearch.scheduleRetry(vm));
+                        actions.add(SecondServerSearch.retryAction(vm));
                     }
                 });
         return actions;

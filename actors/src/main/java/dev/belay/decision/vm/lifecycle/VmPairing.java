@@ -15,7 +15,7 @@ import dev.belay.decision.vm.state.VmState.Pairing;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
@@ -66,20 +66,20 @@ final class VmPairing {
         return switch (input) {
             case VmInput.Reserved(var server, var incarnation, var epoch)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) -> {
-                var secondary = new RunRight(state.name(), epoch, server, incarnation);
+                var secondary = new ReplicaId(state.name(), epoch, server, incarnation);
                 var builder =
                         new VmDecisionBuilder(context, state)
-                                .add(
+                                .addEvent(
                                         new VmEvent.PairGranted(
-                                                context.at(), state.runRight(), secondary));
-                yield builder.addAction(prepareSecondary((Syncing) builder.state())).build();
+                                                context.at(), state.replicaId(), secondary));
+                yield builder.addAction(prepareSecondaryAction((Syncing) builder.state())).build();
             }
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
                     SecondServerSearch.search(
                                     new VmDecisionBuilder(context, state),
-                                    state.runRight(),
-                                    ServerEligibility.withRefusal(state.refusals(), server, reason))
+                                    state.replicaId(),
+                                    ServerEligibility.withReportedRefusal(state.refusals(), server, reason))
                             .build();
             case VmInput.Tick _ ->
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
@@ -93,7 +93,7 @@ final class VmPairing {
         };
     }
 
-    static VmAction prepareSecondary(Syncing state) {
+    static VmAction prepareSecondaryAction(Syncing state) {
         // A replica at level SYSTEM sends only network output that lockstep has compared. Mirrors
         // and migration targets therefore use level RESTART.
         var level =
@@ -116,8 +116,8 @@ final class VmPairing {
                                 new VmAction.Release(state.candidate(), state.vm().epoch().next()));
         return SecondServerSearch.search(
                         builder,
-                        state.runRight(),
-                        ServerEligibility.withRefusal(state.refusals(), state.candidate(), reason))
+                        state.replicaId(),
+                        ServerEligibility.withReportedRefusal(state.refusals(), state.candidate(), reason))
                 .build();
     }
 
@@ -128,7 +128,7 @@ final class VmPairing {
     static Decision<VmEvent, VmAction> handleAsRunning(
             Pairing state, VmDecisionContext context, VmInput input) {
         var decision =
-                VmRunning.whenRunning(new Running(state.vm(), state.runRight()), context, input);
+                VmRunning.whenRunning(new Running(state.vm(), state.replicaId()), context, input);
         if (!(decision instanceof Accepted<VmEvent, VmAction> accepted)) {
             return decision;
         }
@@ -146,7 +146,7 @@ final class VmPairing {
             Syncing state, VmDecisionContext context, VmInput input) {
         return state.vm()
                 .diskLender()
-                .map(lender -> BorrowedDisks.whenSyncing(state, lender, context, input))
+                .map(diskLender -> BorrowedDisks.whenSyncing(state, diskLender, context, input))
                 .orElseGet(() -> whenSyncingFromLocalDisks(state, context, input));
     }
 
@@ -161,7 +161,7 @@ final class VmPairing {
                     when isCurrentPair(state, primary, secondary)
                             && shouldRecordProgress(state, stage, percent) ->
                     new VmDecisionBuilder(context, state)
-                            .add(
+                            .addEvent(
                                     new VmEvent.SyncProgressed(
                                             context.at(), secondary, stage, percent))
                             .build();
@@ -177,8 +177,8 @@ final class VmPairing {
             // arrives separately, as ServerLost.
             case VmInput.SyncConfirmed(var primary, var secondary)
                     when isCurrentPair(state, primary, secondary)
-                            && !(ServerEligibility.canReceiveRunRight(context.view(), primary)
-                                    && ServerEligibility.canReceiveRunRight(
+                            && !(ServerEligibility.isEligibleToRun(context.view(), primary)
+                                    && ServerEligibility.isEligibleToRun(
                                             context.view(), secondary)) ->
                     VmDecisionBuilder.ignored("one of the two servers is down");
             case VmInput.SyncConfirmed(var primary, var secondary)
@@ -200,16 +200,16 @@ final class VmPairing {
                     abortSync(new VmDecisionBuilder(context, state), state, reason, false).build();
             case VmInput.SyncFailed(var primary, var secondary, var reason)
                     when isCurrentPair(state, primary, secondary) ->
-                    SecondServerSearch.advance(
+                    SecondServerSearch.searchIfNeeded(
                                     abortSync(
                                             new VmDecisionBuilder(context, state),
                                             state,
                                             reason,
                                             true))
                             .build();
-            case VmInput.PeerLost(var claimant, var peer, var reason)
-                    when isCurrentPair(state, claimant, peer)
-                            || isCurrentPair(state, peer, claimant) ->
+            case VmInput.PeerLost(var reporter, var peer, var reason)
+                    when isCurrentPair(state, reporter, peer)
+                            || isCurrentPair(state, peer, reporter) ->
                     abortSync(
                                     new VmDecisionBuilder(context, state),
                                     state,
@@ -271,11 +271,11 @@ final class VmPairing {
                             || (EvacuationPolicy.isReadyToMigrate(vm, state.primary(), view)
                                     && !DiskJobConflicts.mustDeferChanges(state, view));
             case LOCKSTEP -> !vm.needsLockstep();
-            case MIGRATION -> !EvacuationPolicy.shouldLeave(vm, state.primary().server(), view);
+            case MIGRATION -> !EvacuationPolicy.shouldLeaveServer(vm, state.primary().server(), view);
         };
     }
 
-    private static boolean isCurrentPair(Syncing state, RunRight primary, RunRight secondary) {
+    private static boolean isCurrentPair(Syncing state, ReplicaId primary, ReplicaId secondary) {
         return primary.equals(state.primary()) && secondary.equals(state.secondary());
     }
 
@@ -300,9 +300,9 @@ final class VmPairing {
         if (state.purpose() == PairPurpose.MIGRATION) {
             return completeMigration(builder, state).build();
         }
-        builder.add(new VmEvent.LockstepReached(builder.at(), state.primary(), state.secondary()))
+        builder.addEvent(new VmEvent.LockstepReached(builder.at(), state.primary(), state.secondary()))
                 .addAction(
-                        new VmAction.ScheduleStabilized(
+                        new VmAction.ScheduleFailureCountReset(
                                 VmRecovery.STABLE_RUN_TIME, state.secondary().epoch()));
         if (state.spec().isMirrored()) {
             lockstepChecks(state.primary(), state.secondary()).forEach(builder::addAction);
@@ -316,7 +316,7 @@ final class VmPairing {
      * 24).
      */
     private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
-        if (!ServerEligibility.canGoSolo(builder.view(), state.secondary())) {
+        if (!ServerEligibility.canContinueWithoutPeer(builder.view(), state.secondary())) {
             return abortSync(builder, state, "the target server is not responding", false);
         }
         var reason = EvacuationPolicy.departureReason(state.vm(), state.primary(), builder.view());
@@ -329,7 +329,7 @@ final class VmPairing {
      * then on, a replica can outlast its server's lease for as long as its peer reports that
      * lockstep is intact.
      */
-    static List<VmAction> lockstepChecks(RunRight primary, RunRight secondary) {
+    static List<VmAction> lockstepChecks(ReplicaId primary, ReplicaId secondary) {
         return List.of(
                 new VmAction.CheckRunningInLockstep(primary, secondary),
                 new VmAction.CheckRunningInLockstep(secondary, primary));
@@ -338,18 +338,18 @@ final class VmPairing {
     /**
      * Aborts the sync and terminates the secondary.
      *
-     * @param skipSolo true to omit the {@code GoSolo} command, because the primary is already
+     * @param skipGoSolo true to omit the {@code GoSolo} command, because the primary is already
      *     standalone or is also being terminated
      */
     static VmDecisionBuilder abortSync(
-            VmDecisionBuilder builder, Syncing state, String reason, boolean skipSolo) {
+            VmDecisionBuilder builder, Syncing state, String reason, boolean skipGoSolo) {
         if (state.vm().diskLender().isPresent()) {
             return BorrowedDisks.abortMigration(builder, state, reason);
         }
-        builder.add(
+        builder.addEvent(
                 new VmEvent.PairAborted(
-                        builder.at(), state.primary(), state.secondary(), reason, skipSolo));
-        if (!skipSolo) {
+                        builder.at(), state.primary(), state.secondary(), reason, skipGoSolo));
+        if (!skipGoSolo) {
             builder.addAction(new VmAction.GoSolo(state.primary(), state.secondary()));
         }
         return builder.addAction(new VmAction.StopReplica(state.secondary(), true));

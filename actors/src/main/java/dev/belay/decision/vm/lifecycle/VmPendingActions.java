@@ -5,7 +5,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.placement.StartOrder;
 import dev.belay.decision.vm.placement.VmPriority;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Absent;
@@ -23,7 +23,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 
 /**
  * Derives a VM's outstanding actions from its state. The VM's entity (its event-sourced actor)
- * resends them periodically and after its own restart. A {@link RunRight} identifies a replica,
+ * resends them periodically and after its own restart. A {@link ReplicaId} identifies a replica,
  * which is the VM's process on one server.
  */
 public final class VmPendingActions {
@@ -48,7 +48,7 @@ public final class VmPendingActions {
                 ? Stream.of(
                                 actionsForState(state),
                                 VmSolo.pendingActions(present.vm()),
-                                VmGuest.pendingActions(present),
+                                VmGuestEvents.pendingActions(present),
                                 DiskJobs.pendingActions(present.vm()))
                         .flatMap(List::stream)
                         .distinct()
@@ -74,23 +74,23 @@ public final class VmPendingActions {
                 .filter(action ->
                         !(action instanceof VmAction.Reserve(var server, var epoch, _))
                                 || replicas(state)
-                                        .filter(runRight -> runRight.server().equals(server))
-                                        .filter(runRight -> runRight.epoch().equals(epoch))
-                                        .noneMatch(runRight ->
-                                                isIncarnationSuperseded(runRight, view)))
+                                        .filter(replicaId -> replicaId.server().equals(server))
+                                        .filter(replicaId -> replicaId.epoch().equals(epoch))
+                                        .noneMatch(replicaId ->
+                                                isIncarnationSuperseded(replicaId, view)))
                 .toList();
     }
 
-    private static Stream<RunRight> replicas(VmState state) {
+    private static Stream<ReplicaId> replicas(VmState state) {
         return Stream.concat(
                 Stream.concat(
-                        RunRights.current(state).stream(), RunRights.secondary(state).stream()),
+                        ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream()),
                 state instanceof Present s ? s.vm().mirror().stream() : Stream.empty());
     }
 
-    private static boolean isIncarnationSuperseded(RunRight runRight, ClusterView view) {
-        return view.server(runRight.server())
-                .filter(server -> server.incarnation().isAfter(runRight.incarnation()))
+    private static boolean isIncarnationSuperseded(ReplicaId replicaId, ClusterView view) {
+        return view.server(replicaId.server())
+                .filter(server -> server.incarnation().isAfter(replicaId.incarnation()))
                 .isPresent();
     }
 
@@ -102,7 +102,7 @@ public final class VmPendingActions {
                             new VmAction.ScheduleBackOffEnd(
                                     VmPlacement.retryDelay(s.vm()), s.vm().epoch()),
                             new VmAction.SchedulePriorityTimeout(
-                                    s.spec().after().isEmpty()
+                                    s.spec().startAfter().isEmpty()
                                             ? VmPriority.YIELD_TIMEOUT
                                             : StartOrder.DEPENDENCY_TIMEOUT,
                                     s.vm().epoch()));
@@ -112,29 +112,29 @@ public final class VmPendingActions {
                                     s.candidate(), s.vm().epoch().next(), s.spec().memoryMiB()));
             case Starting s ->
                     List.of(
-                            VmActions.start(s.vm(), s.runRight()),
-                            VmActions.checkIncarnation(s.runRight()),
-                            renewReservation(s.vm(), s.runRight()));
+                            VmActions.start(s.vm(), s.replicaId()),
+                            VmActions.checkIncarnation(s.replicaId()),
+                            renewReservation(s.vm(), s.replicaId()));
             case Running s -> {
-                var actions = actionsWhileRunning(s.vm(), s.runRight());
+                var actions = actionsWhileRunning(s.vm(), s.replicaId());
                 actions.addAll(SecondServerSearch.pendingActions(s.vm()));
                 actions.addAll(VmMirror.pendingActions(s.vm()));
                 actions.addAll(DiskGrowth.pendingActions(s));
-                actions.addAll(BorrowedDisks.pendingActions(s.vm(), s.runRight()));
+                actions.addAll(BorrowedDisks.pendingActions(s.vm(), s.replicaId()));
                 yield actions;
             }
             case Pairing s -> {
-                var actions = actionsWhileRunning(s.vm(), s.runRight());
+                var actions = actionsWhileRunning(s.vm(), s.replicaId());
                 actions.add(
                         new VmAction.Reserve(
                                 s.candidate(),
-                                s.vm().mirror().map(RunRight::epoch).orElse(s.vm().epoch().next()),
-                                PairEligibility.secondaryMiB(s.spec(), s.purpose())));
+                                s.vm().mirror().map(ReplicaId::epoch).orElse(s.vm().epoch().next()),
+                                PairEligibility.secondServerMemoryMiB(s.spec(), s.purpose())));
                 yield actions;
             }
             case Syncing s -> {
                 var actions = new ArrayList<VmAction>();
-                actions.add(VmPairing.prepareSecondary(s));
+                actions.add(VmPairing.prepareSecondaryAction(s));
                 actions.add(VmActions.checkRunning(s.vm(), s.primary()));
                 actions.add(VmActions.checkIncarnation(s.primary()));
                 actions.add(VmActions.checkIncarnation(s.secondary()));
@@ -142,7 +142,7 @@ public final class VmPendingActions {
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(),
-                                PairEligibility.secondaryMiB(s.spec(), s.purpose())));
+                                PairEligibility.secondServerMemoryMiB(s.spec(), s.purpose())));
                 // A mirror sync copies only disks, so ISOs may still change. The other kinds of
                 // sync transfer the guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
@@ -167,10 +167,10 @@ public final class VmPendingActions {
                 actions.add(
                         VmActions.reserve(
                                 s.secondary(),
-                                PairEligibility.secondaryMiB(s.spec(), PairPurpose.LOCKSTEP)));
-                if (s.vm().secondarySearch().failures() > 0) {
+                                PairEligibility.secondServerMemoryMiB(s.spec(), PairPurpose.LOCKSTEP)));
+                if (s.vm().pairingAttempts().failures() > 0) {
                     actions.add(
-                            new VmAction.ScheduleStabilized(
+                            new VmAction.ScheduleFailureCountReset(
                                     VmRecovery.STABLE_RUN_TIME, s.secondary().epoch()));
                 }
                 yield actions;
@@ -182,8 +182,8 @@ public final class VmPendingActions {
                             VmActions.checkIncarnation(s.winner()));
             case Stopping s ->
                     List.of(
-                            new VmAction.StopReplica(s.runRight(), s.kill()),
-                            VmActions.checkIncarnation(s.runRight()));
+                            new VmAction.StopReplica(s.replicaId(), s.kill()),
+                            VmActions.checkIncarnation(s.replicaId()));
             case FailingOver s -> {
                 var actions = new ArrayList<VmAction>();
                 actions.add(VmActions.checkIncarnation(s.lostReplica()));
@@ -192,31 +192,31 @@ public final class VmPendingActions {
             }
             case BackingOff s ->
                     List.of(
-                            new VmAction.ScheduleBackOffEnd(s.delay(), s.lastRunRight().epoch()),
-                            VmActions.checkIncarnation(s.lastRunRight()));
+                            new VmAction.ScheduleBackOffEnd(s.delay(), s.lastReplicaId().epoch()),
+                            VmActions.checkIncarnation(s.lastReplicaId()));
         };
     }
 
-    private static List<VmAction> actionsWhileRunning(Vm vm, RunRight runRight) {
+    private static List<VmAction> actionsWhileRunning(Vm vm, ReplicaId replicaId) {
         var actions = new ArrayList<VmAction>();
-        actions.add(VmActions.checkRunning(vm, runRight));
-        actions.add(VmActions.checkIncarnation(runRight));
-        actions.add(renewReservation(vm, runRight));
-        actions.addAll(isoActions(vm, runRight));
-        if (vm.failures() > 0) {
+        actions.add(VmActions.checkRunning(vm, replicaId));
+        actions.add(VmActions.checkIncarnation(replicaId));
+        actions.add(renewReservation(vm, replicaId));
+        actions.addAll(isoActions(vm, replicaId));
+        if (vm.consecutiveFailures() > 0) {
             actions.add(
-                    new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, runRight.epoch()));
+                    new VmAction.ScheduleFailureCountReset(VmRecovery.STABLE_RUN_TIME, replicaId.epoch()));
         }
         return actions;
     }
 
-    private static List<VmAction> isoActions(Vm vm, RunRight runRight) {
+    private static List<VmAction> isoActions(Vm vm, ReplicaId replicaId) {
         var drives = vm.spec().cdroms();
-        return drives.isEmpty() ? List.of() : List.of(new VmAction.SetIsos(runRight, drives));
+        return drives.isEmpty() ? List.of() : List.of(new VmAction.SetIsos(replicaId, drives));
     }
 
     /** Repeats the memory reservation, because a delayed release may have canceled it. */
-    private static VmAction renewReservation(Vm vm, RunRight runRight) {
-        return VmActions.reserve(runRight, vm.spec().memoryMiB());
+    private static VmAction renewReservation(Vm vm, ReplicaId replicaId) {
+        return VmActions.reserve(replicaId, vm.spec().memoryMiB());
     }
 }

@@ -14,7 +14,7 @@ import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
 import java.util.Comparator;
@@ -30,7 +30,7 @@ final class VmPlacement {
      *
      * @param priorRefusals servers that have refused and are skipped for now
      */
-    static VmDecisionBuilder advance(
+    static VmDecisionBuilder placeOrStop(
             VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals) {
         return advance(builder, priorRefusals, false);
     }
@@ -38,17 +38,17 @@ final class VmPlacement {
     /**
      * Takes the next step toward the desired state.
      *
-     * @param stopYielding true if the VM no longer waits for its dependencies or leaves memory for
+     * @param placeImmediately true if the VM no longer waits for its dependencies or leaves memory for
      *     higher-priority VMs
      */
     static VmDecisionBuilder advance(
-            VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+            VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean placeImmediately) {
         var vm = builder.vm();
         if (vm.deleting() || vm.desired() == DesiredState.STOPPED) {
             return finishStop(builder);
         }
         var view = builder.view();
-        if (!stopYielding
+        if (!placeImmediately
                 && priorRefusals.isEmpty()
                 && builder.state() instanceof Waiting
                 && !StartOrder.pendingDependencies(vm.spec(), view).isEmpty()) {
@@ -57,16 +57,16 @@ final class VmPlacement {
         var candidate =
                 ServerEligibility.rankServers(vm.spec(), view)
                         .filter(serverView ->
-                                refusal(vm, view, serverView, priorRefusals, stopYielding)
+                                findRefusal(vm, view, serverView, priorRefusals, placeImmediately)
                                         .isEmpty())
                         .findFirst()
-                        .or(() -> quarantinedFallback(vm, view, priorRefusals, stopYielding));
+                        .or(() -> quarantinedFallback(vm, view, priorRefusals, placeImmediately));
         if (candidate.isPresent()) {
             var server = candidate.get().name();
             return builder.addReportStep(
                             "selected %s to run the VM%s"
                                     .formatted(server, selectionCaveat(vm.spec(), candidate.get())))
-                    .add(new VmEvent.PlacementTried(builder.at(), server, priorRefusals))
+                    .addEvent(new VmEvent.PlacementTried(builder.at(), server, priorRefusals))
                     .addAction(
                             new VmAction.Reserve(server, vm.epoch().next(), vm.spec().memoryMiB()));
         }
@@ -74,12 +74,12 @@ final class VmPlacement {
                 view.servers().stream()
                         .sorted(Comparator.comparing(server -> server.name().value()))
                         .flatMap(server ->
-                                refusal(vm, view, server, priorRefusals, stopYielding).stream())
+                                findRefusal(vm, view, server, priorRefusals, placeImmediately).stream())
                         .toList();
         boolean isAlreadyRecorded =
                 builder.state() instanceof Waiting waiting && waiting.refusals().equals(refusals);
         if (!isAlreadyRecorded) {
-            builder.add(new VmEvent.NoServerFound(builder.at(), refusals));
+            builder.addEvent(new VmEvent.NoServerFound(builder.at(), refusals));
         }
         return priorRefusals.isEmpty() && isAlreadyRecorded
                 ? builder
@@ -102,7 +102,7 @@ final class VmPlacement {
      * server may return shortly.
      */
     private static Optional<ServerView> quarantinedFallback(
-            Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals, boolean stopYielding) {
+            Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals, boolean placeImmediately) {
         boolean hasSuspectCandidate =
                 view.servers().stream()
                         .filter(server -> server.suspect() && !server.quarantined())
@@ -113,12 +113,12 @@ final class VmPlacement {
                 : ServerEligibility.rankServers(vm.spec(), view)
                         .filter(ServerView::quarantined)
                         .filter(serverView ->
-                                refusal(
+                                findRefusal(
                                                 vm,
                                                 view,
                                                 serverView.withoutQuarantine(),
                                                 priorRefusals,
-                                                stopYielding)
+                                                placeImmediately)
                                         .isEmpty())
                         .findFirst();
     }
@@ -132,7 +132,7 @@ final class VmPlacement {
         builder.vm()
                 .failover()
                 .ifPresent(failover ->
-                        builder.add(
+                        builder.addEvent(
                                 new VmEvent.FailoverEnded(
                                         context.at(),
                                         failover.withAddedSteps(
@@ -147,17 +147,17 @@ final class VmPlacement {
         if (builder.vm().deleting() && !builder.vm().terminatingReplicas().isEmpty()) {
             return builder.state() instanceof Stopped
                     ? builder
-                    : builder.add(new VmEvent.VmStopped(context.at()));
+                    : builder.addEvent(new VmEvent.VmStopped(context.at()));
         }
         if (builder.vm().deleting()) {
-            return builder.add(new VmEvent.VmDeleted(context.at(), builder.vm().epoch()));
+            return builder.addEvent(new VmEvent.VmDeleted(context.at(), builder.vm().epoch()));
         }
-        builder.add(new VmEvent.VmStopped(context.at()));
+        builder.addEvent(new VmEvent.VmStopped(context.at()));
         var revert = builder.vm().intent().revert();
-        revert.ifPresent(_ -> builder.add(new VmEvent.VmReverted(context.at())));
+        revert.ifPresent(_ -> builder.addEvent(new VmEvent.VmReverted(context.at())));
         return revert.filter(Vm.Revert::start).isPresent()
-                ? advance(
-                        builder.add(
+                ? placeOrStop(
+                        builder.addEvent(
                                 new VmEvent.DesiredStateChanged(
                                         context.at(), DesiredState.RUNNING, false)),
                         List.of())
@@ -169,25 +169,25 @@ final class VmPlacement {
      * run right (safety.md 1). The journal rejects the grant if the server has since been fenced
      * (safety.md 3).
      */
-    static VmDecisionBuilder grant(VmDecisionBuilder builder, RunRight runRight) {
+    static VmDecisionBuilder grantStart(VmDecisionBuilder builder, ReplicaId replicaId) {
         return builder.addReportStep(
                         "authorized %s to start the VM (epoch %s)"
-                                .formatted(runRight.server(), runRight.epoch()))
-                .add(new VmEvent.RunRightGranted(builder.at(), runRight))
-                .addAction(VmActions.start(builder.vm(), runRight));
+                                .formatted(replicaId.server(), replicaId.epoch()))
+                .addEvent(new VmEvent.StartGranted(builder.at(), replicaId))
+                .addAction(VmActions.start(builder.vm(), replicaId));
     }
 
     /** Backs off exponentially, to avoid flooding the journal if the VM cannot start anywhere. */
     static Duration retryDelay(Vm vm) {
-        return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.failures())));
+        return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.consecutiveFailures())));
     }
 
-    private static Optional<PlacementRefusal> refusal(
+    private static Optional<PlacementRefusal> findRefusal(
             Vm vm,
             ClusterView view,
             ServerView server,
             List<PlacementRefusal> priorRefusals,
-            boolean stopYielding) {
+            boolean placeImmediately) {
         return ServerEligibility.outdatedDisksRefusal(vm, server)
                 .or(() ->
                         ServerEligibility.refusal(vm, vm.spec().memoryMiB(), server, priorRefusals))
@@ -197,6 +197,6 @@ final class VmPlacement {
                                 vm.spec(),
                                 vm.spec().memoryMiB(),
                                 server,
-                                stopYielding ? view.withOnlyStartOrderClaims() : view));
+                                placeImmediately ? view.withOnlyStartOrderClaims() : view));
     }
 }

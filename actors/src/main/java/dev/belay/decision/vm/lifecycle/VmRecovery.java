@@ -12,14 +12,14 @@ import dev.belay.decision.VmInput.Timing;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.ServerEligibility;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState.BackingOff;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -42,41 +42,41 @@ public final class VmRecovery {
      * which the VM may be running share this handler.
      */
     static Decision<VmEvent, VmAction> handleServerLoss(
-            Present state, RunRight runRight, VmDecisionContext context, VmInput input) {
+            Present state, ReplicaId replicaId, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.ServerLost(var server, var incarnation, var evidence)
-                    when RunRights.isHeldBy(runRight, server, incarnation) ->
-                    onServerLost(new VmDecisionBuilder(context, state), runRight, evidence).build();
+                    when ReplicaIds.isHostedBy(replicaId, server, incarnation) ->
+                    onServerLost(new VmDecisionBuilder(context, state), replicaId, evidence).build();
             case VmInput.FenceProved fenceProved
-                    when RunRights.proofCovers(fenceProved, runRight) -> {
+                    when ReplicaIds.proofCovers(fenceProved, replicaId) -> {
                 var builder =
-                        onServerLost(new VmDecisionBuilder(context, state), runRight, List.of());
-                yield (RunRights.mayOutliveLease(state.vm(), fenceProved.proof())
+                        onServerLost(new VmDecisionBuilder(context, state), replicaId, List.of());
+                yield (ReplicaIds.mayRunDespiteProof(state.vm(), fenceProved.proof())
                                 ? builder
-                                : onFenceProved(builder, runRight, fenceProved.proof()))
+                                : onFenceProved(builder, replicaId, fenceProved.proof()))
                         .build();
             }
-            default -> VmDecisionBuilder.ignoredInput("tracking " + runRight, input);
+            default -> VmDecisionBuilder.ignoredInput("tracking " + replicaId, input);
         };
     }
 
     static VmDecisionBuilder onStarted(
-            VmDecisionBuilder builder, RunRight runRight, String detail, List<Timing> timings) {
+            VmDecisionBuilder builder, ReplicaId replicaId, String detail, List<Timing> timings) {
         var context = builder.context();
-        recordTimings(builder, runRight, timings);
-        builder.addReportStep("VM running on %s (%s)".formatted(runRight.server(), detail))
-                .add(new VmEvent.VmStarted(context.at(), runRight, detail));
+        recordTimings(builder, replicaId, timings);
+        builder.addReportStep("VM running on %s (%s)".formatted(replicaId.server(), detail))
+                .addEvent(new VmEvent.VmStarted(context.at(), replicaId, detail));
         builder.vm()
                 .failover()
                 .ifPresent(failover ->
-                        builder.add(
+                        builder.addEvent(
                                 new VmEvent.FailoverEnded(
                                         context.at(),
-                                        failover.completedOn(runRight.server(), context.at()))));
-        if (builder.vm().failures() > 0) {
-            builder.addAction(new VmAction.ScheduleStabilized(STABLE_RUN_TIME, runRight.epoch()));
+                                        failover.completedOn(replicaId.server(), context.at()))));
+        if (builder.vm().consecutiveFailures() > 0) {
+            builder.addAction(new VmAction.ScheduleFailureCountReset(STABLE_RUN_TIME, replicaId.epoch()));
         }
-        return SecondServerSearch.advance(builder);
+        return SecondServerSearch.searchIfNeeded(builder);
     }
 
     /**
@@ -85,39 +85,39 @@ public final class VmRecovery {
      * backward from the current time.
      */
     static VmDecisionBuilder recordTimings(
-            VmDecisionBuilder builder, RunRight runRight, List<Timing> timings) {
+            VmDecisionBuilder builder, ReplicaId replicaId, List<Timing> timings) {
         var at = builder.at().minusMillis(timings.stream().mapToLong(Timing::tookMs).sum());
         var reportSteps = new ArrayList<>(builder.context().timedSteps());
         for (var timing : timings) {
             at = at.plusMillis(timing.tookMs());
             reportSteps.add(
-                    new Step(at, runRight.server().value(), timing.step(), timing.tookMs()));
+                    new Step(at, replicaId.server().value(), timing.step(), timing.tookMs()));
         }
         return builder.addReportSteps(reportSteps);
     }
 
     static VmDecisionBuilder onStartFailed(
             VmDecisionBuilder builder, VmInput.ReplicaStartFailed failure) {
-        var runRight = failure.runRight();
+        var replicaId = failure.replicaId();
         var reason = failure.reason();
-        builder.addReportStep("failed to start on " + runRight.server() + ": " + reason)
-                .add(terminationEvent(builder, runRight, reason, true, failure.neverRan()));
+        builder.addReportStep("failed to start on " + replicaId.server() + ": " + reason)
+                .addEvent(terminationEvent(builder, replicaId, reason, true, failure.neverRan()));
         // Back off eventually, or a VM that fails on every server would retry in a tight loop.
-        return failure.retryElsewhere() && builder.vm().failures() <= MAX_FAILURES_PER_SERVER
-                ? placeElsewhere(builder, runRight, reason)
-                : backOff(builder, runRight);
+        return failure.retryElsewhere() && builder.vm().consecutiveFailures() <= MAX_FAILURES_PER_SERVER
+                ? placeElsewhere(builder, replicaId, reason)
+                : backOff(builder, replicaId);
     }
 
     private static VmEvent terminationEvent(
             VmDecisionBuilder builder,
-            RunRight runRight,
+            ReplicaId replicaId,
             String reason,
-            boolean failed,
+            boolean countsAsFailure,
             boolean neverRan) {
         var at = builder.at();
         return neverRan
-                ? new VmEvent.StartFailed(at, runRight, reason, failed)
-                : new VmEvent.ReplicaEnded(at, runRight, reason, failed);
+                ? new VmEvent.StartFailed(at, replicaId, reason, countsAsFailure)
+                : new VmEvent.ReplicaEnded(at, replicaId, reason, countsAsFailure);
     }
 
     /**
@@ -125,86 +125,86 @@ public final class VmRecovery {
      * the exit.
      */
     static VmDecisionBuilder onReplicaExited(
-            VmDecisionBuilder builder, RunRight runRight, Cause cause, String detail) {
+            VmDecisionBuilder builder, ReplicaId replicaId, Cause cause, String detail) {
         var context = builder.context();
         if (cause == Cause.POWERED_OFF) {
-            VmGuest.applyPowerOffPolicy(builder, runRight);
+            VmGuestEvents.applyPowerOffPolicy(builder, replicaId);
         } else if (builder.vm().shouldRun()) {
-            beginFailover(builder, runRight, describe(cause, detail), false);
+            beginFailover(builder, replicaId, describeExit(cause, detail), false);
             builder.addReportSteps(
                     List.of(
                             new Step(
                                     context.at(),
-                                    runRight.server().value(),
-                                    describe(cause, detail),
+                                    replicaId.server().value(),
+                                    describeExit(cause, detail),
                                     -1)));
         }
-        builder.add(
+        builder.addEvent(
                 new VmEvent.ReplicaEnded(
                         context.at(),
-                        runRight,
-                        describe(cause, detail),
+                        replicaId,
+                        describeExit(cause, detail),
                         isFailure(cause, builder.vm().shouldRun())));
-        endMirror(builder, runRight, "the VM has stopped");
+        endMirror(builder, replicaId, "the VM has stopped");
         if (builder.vm().desired() == DesiredState.STOPPED || builder.vm().deleting()) {
             return VmPlacement.finishStop(
-                    builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
+                    builder.addAction(new VmAction.Release(replicaId.server(), replicaId.epoch())));
         }
-        return builder.vm().failures() <= 1
-                ? restartInPlace(builder, runRight)
-                : backOff(builder, runRight);
+        return builder.vm().consecutiveFailures() <= 1
+                ? restartInPlaceIfPossible(builder, replicaId)
+                : backOff(builder, replicaId);
     }
 
     /** Kills a replica that is alive but unusable, so that the VM can restart. */
     static VmDecisionBuilder killForRestart(
-            VmDecisionBuilder builder, RunRight runRight, String reason, boolean useOtherServer) {
+            VmDecisionBuilder builder, ReplicaId replicaId, String reason, boolean useOtherServer) {
         var context = builder.context();
-        beginFailover(builder, runRight, reason, false);
+        beginFailover(builder, replicaId, reason, false);
         return builder.addReportSteps(
-                        List.of(new Step(context.at(), runRight.server().value(), reason, -1)))
-                .add(new VmEvent.StopBegan(context.at(), runRight, true, useOtherServer, reason))
-                .addAction(new VmAction.StopReplica(runRight, true));
+                        List.of(new Step(context.at(), replicaId.server().value(), reason, -1)))
+                .addEvent(new VmEvent.StopBegan(context.at(), replicaId, true, useOtherServer, reason))
+                .addAction(new VmAction.StopReplica(replicaId, true));
     }
 
     /** Shuts the guest down gracefully, so that the VM can restart on another server. */
-    static VmDecisionBuilder restartElsewhere(
-            VmDecisionBuilder builder, RunRight runRight, String reason) {
-        beginPlannedFailover(builder, runRight, reason);
-        return builder.add(new VmEvent.StopBegan(builder.at(), runRight, false, true, reason))
-                .addAction(new VmAction.StopReplica(runRight, false));
+    static VmDecisionBuilder shutDownToRestartElsewhere(
+            VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
+        beginPlannedFailover(builder, replicaId, reason);
+        return builder.addEvent(new VmEvent.StopBegan(builder.at(), replicaId, false, true, reason))
+                .addAction(new VmAction.StopReplica(replicaId, false));
     }
 
     static VmDecisionBuilder onStopped(
             VmDecisionBuilder builder, Stopping stopping, String detail, boolean neverRan) {
-        var runRight = stopping.runRight();
+        var replicaId = stopping.replicaId();
         boolean shouldStayStopped =
                 stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
         // Belay begins a failover before it stops a VM on its own initiative. If no failover is in
         // progress, a user requested the restart.
         boolean isPlannedRestart =
                 stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
-        builder.addReportStep("stopped on " + runRight.server())
-                .add(
+        builder.addReportStep("stopped on " + replicaId.server())
+                .addEvent(
                         terminationEvent(
                                 builder,
-                                runRight,
+                                replicaId,
                                 detail,
                                 !shouldStayStopped && !isPlannedRestart,
                                 neverRan));
-        endMirror(builder, runRight, "the VM has stopped");
+        endMirror(builder, replicaId, "the VM has stopped");
         if (shouldStayStopped) {
             return VmPlacement.finishStop(
-                    builder.addAction(new VmAction.Release(runRight.server(), runRight.epoch())));
+                    builder.addAction(new VmAction.Release(replicaId.server(), replicaId.epoch())));
         }
         if (isPlannedRestart) {
-            return restartInPlace(builder, runRight);
+            return restartInPlaceIfPossible(builder, replicaId);
         }
         if (stopping.restartElsewhere()) {
-            return placeElsewhere(builder, runRight, "the VM's disk failed there");
+            return placeElsewhere(builder, replicaId, "the VM's disk failed there");
         }
-        return builder.vm().failures() <= 1
-                ? restartInPlace(builder, runRight)
-                : backOff(builder, runRight);
+        return builder.vm().consecutiveFailures() <= 1
+                ? restartInPlaceIfPossible(builder, replicaId)
+                : backOff(builder, replicaId);
     }
 
     /**
@@ -212,8 +212,8 @@ public final class VmRecovery {
      * until the fencing is confirmed.
      */
     static VmDecisionBuilder onServerLost(
-            VmDecisionBuilder builder, RunRight runRight, List<Evidence> evidence) {
-        beginFailover(builder, runRight, "server " + runRight.server() + " is down", true);
+            VmDecisionBuilder builder, ReplicaId replicaId, List<Evidence> evidence) {
+        beginFailover(builder, replicaId, "server " + replicaId.server() + " is down", true);
         lockOutLostServerFromMirror(builder);
         builder.addReportSteps(
                 evidence.stream()
@@ -226,18 +226,18 @@ public final class VmRecovery {
                         .toList());
         return builder.addReportStep(
                         "fencing %s: it can no longer start VMs or renew its lease"
-                                .formatted(runRight.server()))
+                                .formatted(replicaId.server()))
                 .addAction(
-                        new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
+                        new VmAction.CheckIncarnation(replicaId.server(), replicaId.incarnation()));
     }
 
     static VmDecisionBuilder onFenceProved(
-            VmDecisionBuilder builder, RunRight runRight, FencingProof proof) {
+            VmDecisionBuilder builder, ReplicaId replicaId, FencingProof proof) {
         builder.addReportStep(
-                        "fencing of %s confirmed: %s".formatted(runRight.server(), proof.detail()))
-                .add(new VmEvent.LossProved(builder.at(), runRight, proof));
-        endMirror(builder, runRight, "the VM has stopped");
-        return VmPlacement.advance(builder, List.of());
+                        "fencing of %s confirmed: %s".formatted(replicaId.server(), proof.detail()))
+                .addEvent(new VmEvent.LossProved(builder.at(), replicaId, proof));
+        endMirror(builder, replicaId, "the VM has stopped");
+        return VmPlacement.placeOrStop(builder, List.of());
     }
 
     /**
@@ -245,23 +245,23 @@ public final class VmRecovery {
      * often.
      */
     static VmDecisionBuilder retryAfterBackOff(VmDecisionBuilder builder, BackingOff state) {
-        var lastRunRight = state.lastRunRight();
+        var lastReplicaId = state.lastReplicaId();
         var refusal =
                 new PlacementRefusal(
-                        lastRunRight.server(),
-                        "the VM failed there %d times in a row".formatted(builder.vm().failures()),
+                        lastReplicaId.server(),
+                        "the VM failed there %d times in a row".formatted(builder.vm().consecutiveFailures()),
                         true);
         var view = builder.view();
         boolean useOtherServer =
-                builder.vm().failures() > MAX_FAILURES_PER_SERVER
+                builder.vm().consecutiveFailures() > MAX_FAILURES_PER_SERVER
                         && ServerEligibility.bestServer(builder.vm(), view, List.of(refusal))
                                 .filter(to ->
                                         ServerEligibility.disarmedRefusal(builder.vm(), view, to)
                                                 .isEmpty())
                                 .isPresent();
         return useOtherServer
-                ? placeElsewhere(builder, lastRunRight, refusal.reason())
-                : restartInPlace(builder, lastRunRight);
+                ? placeElsewhere(builder, lastReplicaId, refusal.reason())
+                : restartInPlaceIfPossible(builder, lastReplicaId);
     }
 
     /**
@@ -269,81 +269,81 @@ public final class VmRecovery {
      * journal would reject a grant to this server, this server's disks are outdated, or this server
      * is being evacuated and another server has capacity.
      */
-    private static VmDecisionBuilder restartInPlace(
-            VmDecisionBuilder builder, RunRight lastRunRight) {
+    private static VmDecisionBuilder restartInPlaceIfPossible(
+            VmDecisionBuilder builder, ReplicaId lastReplicaId) {
         boolean isServerUnusable =
                 builder.view()
-                        .server(lastRunRight.server())
+                        .server(lastReplicaId.server())
                         .filter(server ->
                                 !server.live()
                                         || server.suspect()
-                                        || !server.incarnation().equals(lastRunRight.incarnation()))
+                                        || !server.incarnation().equals(lastReplicaId.incarnation()))
                         .isPresent();
         if (isServerUnusable) {
-            return VmPlacement.advance(builder, List.of());
+            return VmPlacement.placeOrStop(builder, List.of());
         }
-        if (!ServerEligibility.hasUpToDateDisks(builder.vm(), lastRunRight.server())) {
-            return placeElsewhere(builder, lastRunRight, "the VM's disk failed there");
+        if (!ServerEligibility.hasUpToDateDisks(builder.vm(), lastReplicaId.server())) {
+            return placeElsewhere(builder, lastReplicaId, "the VM's disk failed there");
         }
         var reasonToLeave =
                 EvacuationPolicy.reasonToRestartElsewhere(
-                        builder.vm(), lastRunRight, builder.view());
+                        builder.vm(), lastReplicaId, builder.view());
         if (reasonToLeave.isPresent()) {
-            return placeElsewhere(builder, lastRunRight, reasonToLeave.get());
+            return placeElsewhere(builder, lastReplicaId, reasonToLeave.get());
         }
-        return VmPlacement.grant(
+        return VmPlacement.grantStart(
                 builder,
-                new RunRight(
-                        lastRunRight.vm(),
+                new ReplicaId(
+                        lastReplicaId.vm(),
                         builder.vm().epoch().next(),
-                        lastRunRight.server(),
-                        lastRunRight.incarnation()));
+                        lastReplicaId.server(),
+                        lastReplicaId.incarnation()));
     }
 
     private static VmDecisionBuilder placeElsewhere(
-            VmDecisionBuilder builder, RunRight lastRunRight, String reason) {
-        return VmPlacement.advance(
+            VmDecisionBuilder builder, ReplicaId lastReplicaId, String reason) {
+        return VmPlacement.placeOrStop(
                 builder.addAction(
-                        new VmAction.Release(lastRunRight.server(), lastRunRight.epoch())),
-                ServerEligibility.withRefusal(List.of(), lastRunRight.server(), reason));
+                        new VmAction.Release(lastReplicaId.server(), lastReplicaId.epoch())),
+                ServerEligibility.withReportedRefusal(List.of(), lastReplicaId.server(), reason));
     }
 
-    private static VmDecisionBuilder backOff(VmDecisionBuilder builder, RunRight lastRunRight) {
+    private static VmDecisionBuilder backOff(VmDecisionBuilder builder, ReplicaId lastReplicaId) {
         var delay =
                 Duration.ofSeconds(
-                        Math.min(30, 1L << Math.min(5, Math.max(0, builder.vm().failures() - 2))));
+                        Math.min(30, 1L << Math.min(5, Math.max(0, builder.vm().consecutiveFailures() - 2))));
         return builder.addReportStep(
                         "waiting %d s before the next attempt".formatted(delay.toSeconds()))
-                .add(new VmEvent.BackOffBegan(builder.at(), lastRunRight, delay))
-                .addAction(new VmAction.ScheduleBackOffEnd(delay, lastRunRight.epoch()));
+                .addEvent(new VmEvent.BackOffBegan(builder.at(), lastReplicaId, delay))
+                .addAction(new VmAction.ScheduleBackOffEnd(delay, lastReplicaId.epoch()));
     }
 
     /** Begins a failover report, or continues the report of the failover in progress. */
     static void beginFailover(
-            VmDecisionBuilder builder, RunRight runRight, String cause, boolean fencing) {
+            VmDecisionBuilder builder, ReplicaId replicaId, String cause, boolean needsFencing) {
         var activeFailover = builder.vm().failover().filter(failover -> !failover.isPlanned());
-        if (activeFailover.isPresent() && !fencing) {
+        if (activeFailover.isPresent() && !needsFencing) {
             builder.addReportStep(cause);
             return;
         }
         int number = activeFailover.map(Failover::number).orElse(builder.vm().failoverCount() + 1);
-        builder.add(new VmEvent.FailoverBegan(builder.at(), number, cause, runRight, fencing));
+        builder.addEvent(new VmEvent.FailoverBegan(builder.at(), number, cause, replicaId, needsFencing));
     }
 
     /**
      * Begins the report of a planned migration. Unlike {@link #beginFailover}, this does not
      * increase the failover count.
      */
-    static void beginPlannedFailover(VmDecisionBuilder builder, RunRight runRight, String reason) {
+    static void beginPlannedFailover(VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
         if (builder.vm().failover().isPresent()) {
             builder.addReportStep(reason);
             return;
         }
-        builder.add(
-                new VmEvent.FailoverBegan(builder.at(), Failover.PLANNED, reason, runRight, false));
+        builder.addEvent(
+                new VmEvent.FailoverBegan(builder.at(), Failover.PLANNED, reason, replicaId, false));
     }
 
-    static String describe(Cause cause, String detail) {
+    static String describeExit(Cause cause, String detail) {
         return switch (cause) {
             case DIED -> "QEMU exited: " + detail;
             case LEASE -> "the watchdog killed QEMU because the lease expired: " + detail;
@@ -366,11 +366,11 @@ public final class VmRecovery {
      * copies stay up to date (safety.md 20).
      */
     private static VmDecisionBuilder endMirror(
-            VmDecisionBuilder builder, RunRight primary, String reason) {
+            VmDecisionBuilder builder, ReplicaId primary, String reason) {
         return builder.vm()
                 .mirror()
                 .map(mirror ->
-                        builder.add(new VmEvent.MirrorEnded(builder.at(), primary, mirror, reason))
+                        builder.addEvent(new VmEvent.MirrorEnded(builder.at(), primary, mirror, reason))
                                 .addAction(new VmAction.StopReplica(mirror, true))
                                 .addAction(new VmAction.Release(mirror.server(), mirror.epoch())))
                 .orElse(builder);

@@ -24,7 +24,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.CdromSpec;
 import java.util.List;
 import java.util.Optional;
@@ -75,9 +75,9 @@ final class VmRequests {
             case VmInput.Stop(var kill) -> stop(state, new VmDecisionBuilder(context, state), kill);
             case VmInput.SetProtectionLevel(var level) ->
                     VmLevels.changeLevel(state, new VmDecisionBuilder(context, state), level);
-            case VmInput.HoldDisks(var job) -> DiskJobs.begin(state, context, job);
+            case VmInput.BeginDiskJob(var job) -> DiskJobs.onJobStarted(state, context, job);
             case VmInput.Switchover() -> VmSolo.switchover(state, context);
-            case VmInput.Migrate(var to) -> VmMigration.request(state, context, to);
+            case VmInput.Migrate(var to) -> VmMigration.onRequest(state, context, to);
             case VmInput.Delete(var force) when !force && !(state instanceof Stopped) ->
                     conflict(
                             "VM '%s' is not stopped. Stop it first, or force the deletion with --force"
@@ -92,8 +92,8 @@ final class VmRequests {
 
     private static Decision<VmEvent, VmAction> start(VmDecisionBuilder builder) {
         boolean wasStopped = builder.state() instanceof Stopped;
-        builder.add(new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
-        return (wasStopped ? VmPlacement.advance(builder, List.of()) : builder).build();
+        builder.addEvent(new VmEvent.DesiredStateChanged(builder.at(), DesiredState.RUNNING, false));
+        return (wasStopped ? VmPlacement.placeOrStop(builder, List.of()) : builder).build();
     }
 
     private static Decision<VmEvent, VmAction> startFromCd(
@@ -132,14 +132,14 @@ final class VmRequests {
                     "VM '%1$s' must be stopped to boot from a CD drive. Run belay vm stop %1$s --wait"
                             .formatted(spec.name()));
         }
-        return start(builder.add(new VmEvent.SpecChanged(builder.at(), bootOnceSpec)));
+        return start(builder.addEvent(new VmEvent.SpecChanged(builder.at(), bootOnceSpec)));
     }
 
     private static Decision<VmEvent, VmAction> stop(
             Present state, VmDecisionBuilder builder, boolean kill) {
         var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::start);
         if (revertWithRestart.isPresent()) {
-            return builder.add(
+            return builder.addEvent(
                             new VmEvent.RevertRequested(
                                     builder.at(), revertWithRestart.get().spec(), false))
                     .build();
@@ -159,17 +159,17 @@ final class VmRequests {
                     "VM '%s' was just changed or deleted by someone else. Review it and try again"
                             .formatted(vm.spec().name()));
         }
-        if (vm.spec().isPinned()) {
+        if (vm.spec().isPinnedByLocalDisk()) {
             return conflict(
                     "VM '%s' has a local disk, which cannot be reverted. Detach it first"
                             .formatted(vm.spec().name()));
         }
-        var rejection = VmLevels.validate(revert.spec(), revert.spec().level());
+        var rejection = VmLevels.checkRequirements(revert.spec(), revert.spec().level());
         if (rejection.isPresent()) {
             return rejection.get();
         }
         recordStopRequest(builder, false)
-                .add(new VmEvent.RevertRequested(builder.at(), revert.spec(), vm.shouldRun()));
+                .addEvent(new VmEvent.RevertRequested(builder.at(), revert.spec(), vm.shouldRun()));
         return beginStop(state, builder, true);
     }
 
@@ -184,14 +184,14 @@ final class VmRequests {
         var vm = builder.vm();
         return vm.desired() == DesiredState.STOPPED && vm.deleting() == delete
                 ? builder
-                : builder.add(
+                : builder.addEvent(
                         new VmEvent.DesiredStateChanged(
                                 builder.at(), DesiredState.STOPPED, delete));
     }
 
     static Decision<VmEvent, VmAction> beginStop(
             Present state, VmDecisionBuilder builder, boolean kill) {
-        if (!kill && DiskJobs.mustDeferChanges(builder)) {
+        if (!kill && DiskJobs.mustDeferPlannedChanges(builder)) {
             return builder.build();
         }
         return switch (state) {
@@ -206,16 +206,16 @@ final class VmRequests {
                     VmPlacement.finishStop(
                                     builder.addAction(
                                             new VmAction.Release(
-                                                    s.lastRunRight().server(),
-                                                    s.lastRunRight().epoch())))
+                                                    s.lastReplicaId().server(),
+                                                    s.lastReplicaId().epoch())))
                             .build();
-            case Starting s -> stopReplica(builder, s.runRight(), kill);
-            case Running s -> stopReplica(builder, s.runRight(), kill);
+            case Starting s -> stopReplica(builder, s.replicaId(), kill);
+            case Running s -> stopReplica(builder, s.replicaId(), kill);
             case Pairing s ->
                     stopReplica(
                             builder.addAction(
                                     new VmAction.Release(s.candidate(), s.vm().epoch().next())),
-                            s.runRight(),
+                            s.replicaId(),
                             kill);
             case Syncing s when kill ->
                     stopReplica(
@@ -229,7 +229,7 @@ final class VmRequests {
                     (kill ? VmSolo.killBoth(builder, s) : VmSolo.leaveLockstep(builder, s)).build();
             case GoingSolo s when kill -> stopReplica(builder, s.winner(), true);
             case GoingSolo _ -> builder.build();
-            case Stopping s when kill && !s.kill() -> stopReplica(builder, s.runRight(), true);
+            case Stopping s when kill && !s.kill() -> stopReplica(builder, s.replicaId(), true);
             case Stopping _ -> builder.build();
             // The lost server may still run the VM, so the stop completes only when its fencing is
             // confirmed.
@@ -238,7 +238,7 @@ final class VmRequests {
     }
 
     private static Decision<VmEvent, VmAction> stopReplica(
-            VmDecisionBuilder builder, RunRight runRight, boolean kill) {
-        return VmSolo.stopReplica(builder, runRight, kill).build();
+            VmDecisionBuilder builder, ReplicaId replicaId, boolean kill) {
+        return VmSolo.stopReplica(builder, replicaId, kill).build();
     }
 }

@@ -7,10 +7,10 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerState.Maintenance;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
-import dev.belay.decision.vm.state.Vm.SecondarySearch;
+import dev.belay.decision.vm.state.Vm.PairingAttempts;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState.Running;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 
 /**
  * Handles inputs for a VM that runs on a single server. Inputs that concern its disk mirror are
@@ -22,56 +22,56 @@ final class VmRunning {
     static Decision<VmEvent, VmAction> whenRunning(
             Running state, VmDecisionContext context, VmInput input) {
         return VmMirror.whenMirrored(state, context, input)
-                .orElseGet(() -> whenRunningAlone(state, context, input));
+                .orElseGet(() -> onNonMirrorInput(state, context, input));
     }
 
-    private static Decision<VmEvent, VmAction> whenRunningAlone(
+    private static Decision<VmEvent, VmAction> onNonMirrorInput(
             Running state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaGone(var runRight, var cause, var detail)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.ReplicaGone(var replicaId, var cause, var detail)
+                    when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onReplicaExited(
-                                    new VmDecisionBuilder(context, state), runRight, cause, detail)
+                                    new VmDecisionBuilder(context, state), replicaId, cause, detail)
                             .build();
-            case VmInput.GuestPanicked(var runRight) when runRight.equals(state.runRight()) ->
+            case VmInput.GuestPanicked(var replicaId) when replicaId.equals(state.replicaId()) ->
                     VmRecovery.killForRestart(
                                     new VmDecisionBuilder(context, state),
-                                    runRight,
+                                    replicaId,
                                     "guest kernel panic",
                                     false)
                             .build();
-            case VmInput.LockstepGuestPoweredOff(var runRight)
-                    when runRight.equals(state.runRight()) ->
-                    VmGuest.terminateAfterPowerOff(new VmDecisionBuilder(context, state), runRight)
+            case VmInput.LockstepGuestPoweredOff(var replicaId)
+                    when replicaId.equals(state.replicaId()) ->
+                    VmGuestEvents.terminateAfterPowerOff(new VmDecisionBuilder(context, state), replicaId)
                             .build();
-            case VmInput.DiskFailed(var runRight, var disk, var reason)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.DiskFailed(var replicaId, var disk, var reason)
+                    when replicaId.equals(state.replicaId()) ->
                     VmRecovery.killForRestart(
                                     new VmDecisionBuilder(context, state),
-                                    runRight,
+                                    replicaId,
                                     "disk %s failed: %s".formatted(disk, reason),
                                     true)
                             .build();
             case VmInput.Stabilized(var epoch)
-                    when epoch.equals(state.runRight().epoch()) && state.vm().failures() > 0 ->
+                    when epoch.equals(state.replicaId().epoch()) && state.vm().consecutiveFailures() > 0 ->
                     new VmDecisionBuilder(context, state)
-                            .add(new VmEvent.VmStabilized(context.at(), epoch))
+                            .addEvent(new VmEvent.VmStabilized(context.at(), epoch))
                             .build();
             case VmInput.DisksGrown report -> DiskGrowth.onDisksGrown(state, context, report);
             case VmInput.Tick _ -> onTick(state, context);
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     SecondServerSearch.retry(
-                                    new VmDecisionBuilder(context, state), state.runRight())
+                                    new VmDecisionBuilder(context, state), state.replicaId())
                             .build();
             // The pairing with a second server was already abandoned, but the VM's server has not
             // received that decision yet.
             case VmInput.SyncCompleted(var primary, var secondary, _)
-                    when primary.equals(state.runRight()) ->
+                    when primary.equals(state.replicaId()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.GoSolo(primary, secondary));
-            case VmInput.PeerLost(var claimant, var peer, _)
-                    when claimant.equals(state.runRight()) ->
-                    VmDecisionBuilder.actionOnly(new VmAction.GoSolo(claimant, peer));
-            default -> VmRecovery.handleServerLoss(state, state.runRight(), context, input);
+            case VmInput.PeerLost(var reporter, var peer, _)
+                    when reporter.equals(state.replicaId()) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.GoSolo(reporter, peer));
+            default -> VmRecovery.handleServerLoss(state, state.replicaId(), context, input);
         };
     }
 
@@ -81,45 +81,45 @@ final class VmRunning {
         if (VmMigration.shouldCancel(state, context)) {
             return VmMigration.cancel(builder).build();
         }
-        if (shouldRestartElsewhere(state, context.view()) && !DiskJobs.mustDeferChanges(builder)) {
-            return VmRecovery.restartElsewhere(
+        if (shouldRestartElsewhere(state, context.view()) && !DiskJobs.mustDeferPlannedChanges(builder)) {
+            return VmRecovery.shutDownToRestartElsewhere(
                             builder,
-                            state.runRight(),
-                            EvacuationPolicy.departureReason(state.runRight()))
+                            state.replicaId(),
+                            EvacuationPolicy.maintenanceReason(state.replicaId()))
                     .build();
         }
         // The VM no longer needs to leave its server. VmStabilized clears the record of its failed
         // migrations.
         return hasObsoleteMigrationFailures(state, context.view())
-                ? builder.add(new VmEvent.VmStabilized(context.at(), state.runRight().epoch()))
+                ? builder.addEvent(new VmEvent.VmStabilized(context.at(), state.replicaId().epoch()))
                         .build()
-                : SecondServerSearch.advance(builder).build();
+                : SecondServerSearch.searchIfNeeded(builder).build();
     }
 
     private static boolean hasObsoleteMigrationFailures(Running state, ClusterView view) {
         var vm = state.vm();
         return !vm.needsSecondServer()
-                && !vm.secondarySearch().equals(SecondarySearch.NONE)
-                && vm.failures() == 0
+                && !vm.pairingAttempts().equals(PairingAttempts.NONE)
+                && vm.consecutiveFailures() == 0
                 && vm.mirror().isEmpty()
-                && !EvacuationPolicy.shouldMigrate(vm, state.runRight(), view);
+                && !EvacuationPolicy.shouldMigrate(vm, state.replicaId(), view);
     }
 
     private static boolean shouldRestartElsewhere(Running state, ClusterView view) {
         return !state.vm().needsLockstep()
-                && !EvacuationPolicy.isReadyToMigrate(state.vm(), state.runRight(), view)
+                && !EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
                 && state.vm().shouldRun()
-                && isRestartAllowedByMaintenance(state.runRight(), view)
+                && isRestartAllowedByMaintenance(state.replicaId(), view)
                 // Live migration cannot be ruled out until both servers have reported their QEMU
                 // capabilities.
-                && view.server(state.runRight().server()).flatMap(ServerView::qemu).isPresent()
-                && EvacuationPolicy.findRestartTarget(state.vm(), state.runRight(), view)
+                && view.server(state.replicaId().server()).flatMap(ServerView::qemu).isPresent()
+                && EvacuationPolicy.findRestartTarget(state.vm(), state.replicaId(), view)
                         .flatMap(ServerView::qemu)
                         .isPresent();
     }
 
-    private static boolean isRestartAllowedByMaintenance(RunRight runRight, ClusterView view) {
-        return view.server(runRight.server())
+    private static boolean isRestartAllowedByMaintenance(ReplicaId replicaId, ClusterView view) {
+        return view.server(replicaId.server())
                 .flatMap(ServerView::maintenance)
                 .filter(Maintenance::restartVms)
                 .isPresent();

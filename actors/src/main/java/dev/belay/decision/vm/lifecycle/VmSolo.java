@@ -10,7 +10,7 @@ import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.DiskJobConflicts;
 import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.ServerEligibility;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -19,7 +19,7 @@ import dev.belay.decision.vm.state.VmState.GoingSolo;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Stopped;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.WireNames;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -56,28 +56,28 @@ final class VmSolo {
     static Decision<VmEvent, VmAction> whenLockstep(
             Lockstep state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.PeerLost(var claimant, var peer, _)
-                    when isCurrentPair(state, claimant, peer)
-                            && shouldIgnoreClaim(state, context, claimant) ->
+            case VmInput.PeerLost(var reporter, var peer, _)
+                    when isCurrentPair(state, reporter, peer)
+                            && shouldIgnorePeerLoss(state, context, reporter) ->
                     VmDecisionBuilder.ignored(
                             "its own disk has failed, and %s may be healthy".formatted(peer));
             // A claim is a replica's request to continue alone. Its arrival proves that the
             // claimant is reachable.
-            case VmInput.PeerLost(var claimant, var peer, var reason)
-                    when isCurrentPair(state, claimant, peer)
-                            && ServerEligibility.canReceiveRunRight(context.view(), claimant) ->
+            case VmInput.PeerLost(var reporter, var peer, var reason)
+                    when isCurrentPair(state, reporter, peer)
+                            && ServerEligibility.isEligibleToRun(context.view(), reporter) ->
                     failover(
                                     state,
                                     context,
-                                    claimant,
+                                    reporter,
                                     "%s lost its lockstep connection to %s: %s"
-                                            .formatted(claimant.server(), peer.server(), reason))
+                                            .formatted(reporter.server(), peer.server(), reason))
                             .build();
             case VmInput.HandOver(var primary, var secondary, var userRequested)
                     when primary.equals(state.primary())
                             && secondary.equals(state.secondary())
                             && (userRequested || shouldEvacuatePrimary(state, context))
-                            && ServerEligibility.canGoSolo(context.view(), secondary) ->
+                            && ServerEligibility.canContinueWithoutPeer(context.view(), secondary) ->
                     plannedFailover(
                                     state,
                                     context,
@@ -86,40 +86,40 @@ final class VmSolo {
                             .build();
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(state.secondary().epoch())
-                            && state.vm().secondarySearch().failures() > 0 ->
+                            && state.vm().pairingAttempts().failures() > 0 ->
                     new VmDecisionBuilder(context, state)
-                            .add(new VmEvent.VmStabilized(context.at(), epoch))
+                            .addEvent(new VmEvent.VmStabilized(context.at(), epoch))
                             .build();
             case VmInput.Tick _ when DiskJobConflicts.mustDeferChanges(state, context.view()) ->
                     VmDecisionBuilder.ignored("a job is reading its disks");
-            case VmInput.Tick _ when !state.vm().needsLockstep() || state.vm().isGrowing() ->
+            case VmInput.Tick _ when !state.vm().needsLockstep() || state.vm().isResizingDisks() ->
                     leaveLockstep(new VmDecisionBuilder(context, state), state).build();
             case VmInput.Tick _ -> evacuateIfNeeded(state, context);
-            case VmInput.GuestPanicked(var runRight)
-                    when runRight.equals(state.primary())
-                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+            case VmInput.GuestPanicked(var replicaId)
+                    when replicaId.equals(state.primary())
+                            && ServerEligibility.isEligibleToRun(context.view(), replicaId) ->
                     VmRecovery.killForRestart(
                                     makePrimaryWinner(context, state, "guest kernel panic"),
-                                    runRight,
+                                    replicaId,
                                     "guest kernel panic",
                                     false)
                             .build();
-            case VmInput.LockstepGuestPoweredOff(var runRight)
-                    when runRight.equals(state.primary())
-                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
-                    VmGuest.terminateAfterPowerOff(
+            case VmInput.LockstepGuestPoweredOff(var replicaId)
+                    when replicaId.equals(state.primary())
+                            && ServerEligibility.isEligibleToRun(context.view(), replicaId) ->
+                    VmGuestEvents.terminateAfterPowerOff(
                                     makePrimaryWinner(
                                             context, state, VmEventHandler.POWERED_OFF_REASON),
-                                    runRight)
+                                    replicaId)
                             .build();
-            case VmInput.ReplicaGone(var runRight, var cause, var detail)
-                    when runRight.equals(state.primary())
+            case VmInput.ReplicaGone(var replicaId, var cause, var detail)
+                    when replicaId.equals(state.primary())
                             && cause == VmInput.Cause.POWERED_OFF
-                            && ServerEligibility.canReceiveRunRight(context.view(), runRight) ->
+                            && ServerEligibility.isEligibleToRun(context.view(), replicaId) ->
                     VmRecovery.onReplicaExited(
                                     makePrimaryWinner(
                                             context, state, VmEventHandler.POWERED_OFF_REASON),
-                                    runRight,
+                                    replicaId,
                                     cause,
                                     detail)
                             .build();
@@ -130,7 +130,7 @@ final class VmSolo {
                 }
                 var secondaryFailure = failureReason(input, state.secondary());
                 yield secondaryFailure.isPresent()
-                                && ServerEligibility.canGoSolo(context.view(), state.primary())
+                                && ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
                         ? failover(state, context, state.primary(), secondaryFailure.get()).build()
                         : VmDecisionBuilder.ignoredInput("running in lockstep", input);
             }
@@ -154,35 +154,35 @@ final class VmSolo {
      * secondary's repeated claim is accepted. A primary's claim is never ignored, because its
      * output may be blocked until the claim is granted.
      */
-    private static boolean shouldIgnoreClaim(
-            Lockstep state, VmDecisionContext context, RunRight claimant) {
-        return claimant.equals(state.secondary())
+    private static boolean shouldIgnorePeerLoss(
+            Lockstep state, VmDecisionContext context, ReplicaId reporter) {
+        return reporter.equals(state.secondary())
                 && state.spec().isMirrored()
-                && hasFailedDisk(claimant, context)
+                && hasFailedDisk(reporter, context)
                 && !hasFailedDisk(state.primary(), context)
-                && ServerEligibility.canGoSolo(context.view(), state.primary());
+                && ServerEligibility.canContinueWithoutPeer(context.view(), state.primary());
     }
 
-    private static boolean hasFailedDisk(RunRight runRight, VmDecisionContext context) {
+    private static boolean hasFailedDisk(ReplicaId replicaId, VmDecisionContext context) {
         return context.view()
-                .server(runRight.server())
+                .server(replicaId.server())
                 .flatMap(server -> server.worstUnhealthyComponent(Component.Kind.DISK))
                 .filter(disk -> disk.health() == Component.Health.FAILED)
                 .isPresent();
     }
 
-    private static boolean isCurrentPair(Lockstep state, RunRight replica, RunRight peer) {
+    private static boolean isCurrentPair(Lockstep state, ReplicaId replica, ReplicaId peer) {
         return (replica.equals(state.primary()) && peer.equals(state.secondary()))
                 || (replica.equals(state.secondary()) && peer.equals(state.primary()));
     }
 
     private static Decision<VmEvent, VmAction> onPrimaryFailed(
             Lockstep state, VmDecisionContext context, VmInput input, String reason) {
-        if (ServerEligibility.canGoSolo(context.view(), state.secondary())) {
+        if (ServerEligibility.canContinueWithoutPeer(context.view(), state.secondary())) {
             return failover(state, context, state.secondary(), reason).build();
         }
         boolean areBothServersLost =
-                RunRights.isServerLost(input, state.primary())
+                ReplicaIds.reportsServerLoss(input, state.primary())
                         && !ServerEligibility.isIncarnationLive(context.view(), state.secondary());
         if (!areBothServersLost) {
             return VmDecisionBuilder.ignored(
@@ -192,7 +192,7 @@ final class VmSolo {
         // The secondary may still be running, but its output was never unblocked.
         var builder =
                 new VmDecisionBuilder(context, state)
-                        .add(
+                        .addEvent(
                                 new VmEvent.PairLost(
                                         context.at(),
                                         state.primary(),
@@ -208,22 +208,22 @@ final class VmSolo {
 
     /** Lets the winner continue alone after a failure, and opens a failover report. */
     private static VmDecisionBuilder failover(
-            Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+            Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginFailover(builder, state.primary(), reason, false);
-        return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
+        return goSolo(builder.addReportStep(reason), winner, loserOf(state, winner), reason);
     }
 
     /** Lets the winner continue alone without counting a failover, because nothing has failed. */
     private static VmDecisionBuilder plannedFailover(
-            Lockstep state, VmDecisionContext context, RunRight winner, String reason) {
+            Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
         VmRecovery.beginPlannedFailover(builder, state.primary(), reason);
-        return goSolo(builder.addReportStep(reason), winner, loser(state, winner), reason);
+        return goSolo(builder.addReportStep(reason), winner, loserOf(state, winner), reason);
     }
 
     static VmDecisionBuilder goSolo(
-            VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
+            VmDecisionBuilder builder, ReplicaId winner, ReplicaId loser, String reason) {
         return recordWinner(
                 builder.addReportStep(
                                 "selected %s to continue alone; the instance on %s is outdated"
@@ -235,18 +235,18 @@ final class VmSolo {
     }
 
     private static VmDecisionBuilder recordWinner(
-            VmDecisionBuilder builder, RunRight winner, RunRight loser, String reason) {
-        return builder.add(new VmEvent.SoloGranted(builder.at(), winner, loser, reason))
+            VmDecisionBuilder builder, ReplicaId winner, ReplicaId loser, String reason) {
+        return builder.addEvent(new VmEvent.SoloGranted(builder.at(), winner, loser, reason))
                 .addAction(new VmAction.StopReplica(loser, true));
     }
 
     private static Decision<VmEvent, VmAction> evacuateIfNeeded(
             Lockstep state, VmDecisionContext context) {
-        return EvacuationPolicy.survivingReplica(state, context.view())
-                .filter(survivor -> ServerEligibility.canGoSolo(context.view(), survivor))
+        return EvacuationPolicy.replicaToKeepIfPairMustSplit(state, context.view())
+                .filter(survivor -> ServerEligibility.canContinueWithoutPeer(context.view(), survivor))
                 .map(survivor ->
                         survivor.equals(state.secondary())
-                                ? handOver(state, context, false)
+                                ? beginHandOver(state, context, false)
                                 : plannedFailover(
                                                 state,
                                                 context,
@@ -261,8 +261,8 @@ final class VmSolo {
 
     static Decision<VmEvent, VmAction> switchover(Present state, VmDecisionContext context) {
         return state instanceof Lockstep lockstep
-                        && ServerEligibility.canGoSolo(context.view(), lockstep.secondary())
-                ? handOver(lockstep, context, true)
+                        && ServerEligibility.canContinueWithoutPeer(context.view(), lockstep.secondary())
+                ? beginHandOver(lockstep, context, true)
                 : rejectSwitchover(state);
     }
 
@@ -277,9 +277,9 @@ final class VmSolo {
      * last checkpoint could hang at a later failover. No event is stored, so a failure during the
      * wait is handled normally.
      */
-    private static Decision<VmEvent, VmAction> handOver(
+    private static Decision<VmEvent, VmAction> beginHandOver(
             Lockstep state, VmDecisionContext context, boolean userRequested) {
-        return ServerEligibility.canGoSolo(context.view(), state.primary())
+        return ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
                 ? new VmDecisionBuilder(context, state)
                         .addAction(
                                 new VmAction.ForceCheckpoint(
@@ -307,7 +307,7 @@ final class VmSolo {
     }
 
     private static boolean shouldEvacuatePrimary(Lockstep state, VmDecisionContext context) {
-        return EvacuationPolicy.survivingReplica(state, context.view())
+        return EvacuationPolicy.replicaToKeepIfPairMustSplit(state, context.view())
                 .filter(state.secondary()::equals)
                 .isPresent();
     }
@@ -322,7 +322,7 @@ final class VmSolo {
                         goSolo(
                                 builder,
                                 winner,
-                                loser(state, winner),
+                                loserOf(state, winner),
                                 "the secondary is no longer needed"))
                 .orElse(builder);
     }
@@ -330,29 +330,29 @@ final class VmSolo {
     static VmDecisionBuilder killBoth(VmDecisionBuilder builder, Lockstep state) {
         return selectWinner(builder.context(), state)
                 .map(winner -> {
-                    recordWinner(builder, winner, loser(state, winner), "killing both instances");
+                    recordWinner(builder, winner, loserOf(state, winner), "killing both instances");
                     return stopReplica(builder, winner, true);
                 })
                 .orElse(builder);
     }
 
     static VmDecisionBuilder stopReplica(
-            VmDecisionBuilder builder, RunRight runRight, boolean kill) {
-        return builder.add(
+            VmDecisionBuilder builder, ReplicaId replicaId, boolean kill) {
+        return builder.addEvent(
                         new VmEvent.StopBegan(
-                                builder.at(), runRight, kill, false, "requested by the user"))
-                .addAction(new VmAction.StopReplica(runRight, kill));
+                                builder.at(), replicaId, kill, false, "requested by the user"))
+                .addAction(new VmAction.StopReplica(replicaId, kill));
     }
 
-    private static Optional<RunRight> selectWinner(VmDecisionContext context, Lockstep state) {
-        return ServerEligibility.canGoSolo(context.view(), state.primary())
+    private static Optional<ReplicaId> selectWinner(VmDecisionContext context, Lockstep state) {
+        return ServerEligibility.canContinueWithoutPeer(context.view(), state.primary())
                 ? Optional.of(state.primary())
                 : Optional.of(state.secondary())
                         .filter(secondary ->
-                                ServerEligibility.canGoSolo(context.view(), secondary));
+                                ServerEligibility.canContinueWithoutPeer(context.view(), secondary));
     }
 
-    private static RunRight loser(Lockstep state, RunRight winner) {
+    private static ReplicaId loserOf(Lockstep state, ReplicaId winner) {
         return winner.equals(state.primary()) ? state.secondary() : state.primary();
     }
 
@@ -365,20 +365,20 @@ final class VmSolo {
             case VmInput.SoloDone(var winner, var loser, var timings)
                     when winner.equals(state.winner()) && loser.equals(state.loser()) ->
                     onSoloDone(VmRecovery.recordTimings(builder, winner, timings), winner).build();
-            case VmInput.ReplicaGone(var runRight, var cause, var detail)
-                    when runRight.equals(state.winner()) ->
-                    VmRecovery.onReplicaExited(builder, runRight, cause, detail).build();
-            case VmInput.GuestPanicked(var runRight) when runRight.equals(state.winner()) ->
-                    VmRecovery.killForRestart(builder, runRight, "guest kernel panic", false)
+            case VmInput.ReplicaGone(var replicaId, var cause, var detail)
+                    when replicaId.equals(state.winner()) ->
+                    VmRecovery.onReplicaExited(builder, replicaId, cause, detail).build();
+            case VmInput.GuestPanicked(var replicaId) when replicaId.equals(state.winner()) ->
+                    VmRecovery.killForRestart(builder, replicaId, "guest kernel panic", false)
                             .build();
-            case VmInput.LockstepGuestPoweredOff(var runRight)
-                    when runRight.equals(state.winner()) ->
-                    VmGuest.terminateAfterPowerOff(builder, runRight).build();
-            case VmInput.DiskFailed(var runRight, var disk, var reason)
-                    when runRight.equals(state.winner()) ->
+            case VmInput.LockstepGuestPoweredOff(var replicaId)
+                    when replicaId.equals(state.winner()) ->
+                    VmGuestEvents.terminateAfterPowerOff(builder, replicaId).build();
+            case VmInput.DiskFailed(var replicaId, var disk, var reason)
+                    when replicaId.equals(state.winner()) ->
                     VmRecovery.killForRestart(
                                     builder,
-                                    runRight,
+                                    replicaId,
                                     "disk %s failed: %s".formatted(disk, reason),
                                     true)
                             .build();
@@ -386,19 +386,19 @@ final class VmSolo {
         };
     }
 
-    private static VmDecisionBuilder onSoloDone(VmDecisionBuilder builder, RunRight winner) {
+    private static VmDecisionBuilder onSoloDone(VmDecisionBuilder builder, ReplicaId winner) {
         var context = builder.context();
         builder.addReportStep("resumed on %s with memory intact".formatted(winner.server()))
-                .add(new VmEvent.SoloReached(context.at(), winner));
+                .addEvent(new VmEvent.SoloReached(context.at(), winner));
         builder.vm()
                 .failover()
                 .ifPresent(failover ->
-                        builder.add(
+                        builder.addEvent(
                                 new VmEvent.FailoverEnded(
                                         context.at(),
                                         failover.completedOn(winner.server(), context.at()))));
-        return builder.vm().shouldRun() || DiskJobs.mustDeferChanges(builder)
-                ? SecondServerSearch.advance(builder)
+        return builder.vm().shouldRun() || DiskJobs.mustDeferPlannedChanges(builder)
+                ? SecondServerSearch.searchIfNeeded(builder)
                 : stopReplica(
                         builder,
                         winner,
@@ -421,23 +421,23 @@ final class VmSolo {
                         ? accepted.events()
                         : List.<VmEvent>of();
         var builder = new VmDecisionBuilder(context, oldState);
-        events.forEach(builder::add);
+        events.forEach(builder::addEvent);
         if (!(builder.state() instanceof Present newState)) {
             return decision;
         }
         if (newState instanceof VmState.FailingOver && decision instanceof Decision.Ignored) {
             var terminatedPeer =
                     newState.vm().terminatingReplicas().stream()
-                            .filter(runRight -> RunRights.provesTermination(input, runRight))
+                            .filter(replicaId -> ReplicaIds.provesTermination(input, replicaId))
                             .findFirst();
             if (terminatedPeer.isPresent()) {
                 return new Accepted<>(
-                        List.of(), List.of(new VmAction.ScheduleVouchExpiry(terminatedPeer.get())));
+                        List.of(), List.of(new VmAction.ScheduleDeadlineExtensionExpiry(terminatedPeer.get())));
             }
         }
         var terminatedLosers =
                 newState.vm().terminatingReplicas().stream()
-                        .filter(runRight -> isLoserTerminated(newState, input, runRight))
+                        .filter(replicaId -> isLoserTerminated(newState, input, replicaId))
                         .toList();
         if (terminatedLosers.isEmpty() || decision instanceof Decision.Rejected) {
             return decision;
@@ -445,16 +445,16 @@ final class VmSolo {
         if (decision instanceof Accepted<VmEvent, VmAction> accepted) {
             accepted.actions().forEach(builder::addAction);
         }
-        for (var runRight : terminatedLosers) {
-            builder.add(
+        for (var replicaId : terminatedLosers) {
+            builder.addEvent(
                             new VmEvent.LoserEnded(
-                                    context.at(), runRight, WireNames.of(input.getClass())))
-                    .addAction(new VmAction.Release(runRight.server(), runRight.epoch()));
+                                    context.at(), replicaId, WireNames.of(input.getClass())))
+                    .addAction(new VmAction.Release(replicaId.server(), replicaId.epoch()));
         }
         if (builder.state() instanceof Stopped stopped
                 && stopped.vm().deleting()
                 && stopped.vm().terminatingReplicas().isEmpty()) {
-            builder.add(new VmEvent.VmDeleted(context.at(), stopped.vm().epoch()));
+            builder.addEvent(new VmEvent.VmDeleted(context.at(), stopped.vm().epoch()));
         }
         return builder.build();
     }
@@ -462,9 +462,9 @@ final class VmSolo {
     /** Returns the actions to repeat for each loser until its termination is confirmed. */
     static List<VmAction> pendingActions(Vm vm) {
         var actions = new ArrayList<VmAction>();
-        for (var runRight : vm.terminatingReplicas()) {
-            actions.add(new VmAction.StopReplica(runRight, true));
-            actions.add(new VmAction.CheckIncarnation(runRight.server(), runRight.incarnation()));
+        for (var replicaId : vm.terminatingReplicas()) {
+            actions.add(new VmAction.StopReplica(replicaId, true));
+            actions.add(new VmAction.CheckIncarnation(replicaId.server(), replicaId.incarnation()));
         }
         return actions;
     }
@@ -475,34 +475,34 @@ final class VmSolo {
      * it runs alone. Before then, the loser could still vouch for the winner, that is, keep the
      * winner running after its server's lease has expired.
      */
-    private static boolean isLoserTerminated(Present state, VmInput input, RunRight runRight) {
+    private static boolean isLoserTerminated(Present state, VmInput input, ReplicaId replicaId) {
         return switch (state) {
             case VmState.FailingOver _ ->
-                    input instanceof VmInput.PeerVouchExpired(var peer) && peer.equals(runRight);
-            case GoingSolo _, VmState.Stopping _ -> RunRights.provesTermination(input, runRight);
-            default -> RunRights.isTerminatedOrLost(input, runRight);
+                    input instanceof VmInput.DeadlineExtensionExpired(var peer) && peer.equals(replicaId);
+            case GoingSolo _, VmState.Stopping _ -> ReplicaIds.provesTermination(input, replicaId);
+            default -> ReplicaIds.isTerminatedOrLost(input, replicaId);
         };
     }
 
     /** Returns the reason if the input reports a failure of the given replica. */
-    static Optional<String> failureReason(VmInput input, RunRight runRight) {
+    static Optional<String> failureReason(VmInput input, ReplicaId replicaId) {
         return switch (input) {
             case VmInput.ReplicaGone(var terminated, var cause, var detail)
-                    when terminated.equals(runRight) ->
-                    Optional.of(VmRecovery.describe(cause, detail));
+                    when terminated.equals(replicaId) ->
+                    Optional.of(VmRecovery.describeExit(cause, detail));
             case VmInput.ReplicaStartFailed(var failed, var reason, _, _)
-                    when failed.equals(runRight) ->
+                    when failed.equals(replicaId) ->
                     Optional.of(reason);
-            case VmInput.GuestPanicked(var panicked) when panicked.equals(runRight) ->
+            case VmInput.GuestPanicked(var panicked) when panicked.equals(replicaId) ->
                     Optional.of("guest kernel panic");
             case VmInput.DiskFailed(var failed, var disk, var reason)
-                    when failed.equals(runRight) ->
+                    when failed.equals(replicaId) ->
                     Optional.of("disk %s failed: %s".formatted(disk, reason));
-            case VmInput.ReplicaHung(var hung, var reason) when hung.equals(runRight) ->
+            case VmInput.ReplicaHung(var hung, var reason) when hung.equals(replicaId) ->
                     Optional.of(reason);
             default ->
-                    RunRights.isServerLost(input, runRight)
-                            ? Optional.of("server " + runRight.server() + " is down")
+                    ReplicaIds.reportsServerLoss(input, replicaId)
+                            ? Optional.of("server " + replicaId.server() + " is down")
                             : Optional.empty();
         };
     }

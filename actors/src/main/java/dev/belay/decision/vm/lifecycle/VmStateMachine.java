@@ -6,7 +6,7 @@ import dev.belay.decision.Decision.Rejected;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.ServerEligibility;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -25,7 +25,7 @@ import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.util.List;
 import java.util.stream.Stream;
 
@@ -44,7 +44,7 @@ import java.util.stream.Stream;
  *     +--Start  +------------------- Stop, GuestPanicked, DiskFailed ----------------------------------+
  * </pre>
  *
- * <p>A replica is the VM's process on one server, and a {@link RunRight} permits it to run.
+ * <p>A replica is the VM's process on one server, and a {@link ReplicaId} permits it to run.
  * Invariant: a right to run is granted only when no older replica can still be running (safety.md
  * 1, 13).
  */
@@ -66,18 +66,18 @@ public final class VmStateMachine {
         return switch (state) {
             case Present s when input instanceof VmInput.Request request ->
                     VmRequests.decide(s, context, request);
-            case Present s when input instanceof VmInput.ReplicaSeen(var runRight) ->
-                    onReplicaSeen(s, runRight);
+            case Present s when input instanceof VmInput.ReplicaSeen(var replicaId) ->
+                    onReplicaSeen(s, replicaId);
             case Present s when input instanceof VmInput.DiskJobFinished(var job) ->
-                    DiskJobs.end(s, context, job);
+                    DiskJobs.onJobEnded(s, context, job);
             case Present s when input instanceof VmInput.Tick && DiskJobs.isStopDeferred(s) ->
                     VmRequests.beginStop(s, new VmDecisionBuilder(context, s), false);
             case Present s when input instanceof VmInput.GuestHealthReported report ->
-                    VmGuest.onHealthReported(s, context, report);
+                    VmGuestEvents.onHealthReported(s, context, report);
             case Present s
-                    when input instanceof VmInput.SecondaryReady(var runRight, _)
-                            && !expectedReplicas(s).contains(runRight) ->
-                    onReplicaSeen(s, runRight);
+                    when input instanceof VmInput.SecondaryReady(var replicaId, _)
+                            && !expectedReplicas(s).contains(replicaId) ->
+                    onReplicaSeen(s, replicaId);
             // Release an unused reservation, or the server will keep reporting it.
             case Present s
                     when input instanceof VmInput.Reserved reserved
@@ -106,12 +106,12 @@ public final class VmStateMachine {
             case VmInput.CreateWithDisks request -> VmCreation.create(state, context, request);
             case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
             // This replica is a leftover: its server was unreachable when the VM was deleted.
-            case VmInput.ReplicaSeen(var runRight)
-                    when !runRight.epoch().isAfter(state.lastEpoch()) ->
-                    VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
-            case VmInput.SecondaryReady(var runRight, _)
-                    when !runRight.epoch().isAfter(state.lastEpoch()) ->
-                    VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
+            case VmInput.ReplicaSeen(var replicaId)
+                    when !replicaId.epoch().isAfter(state.lastEpoch()) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.StopReplica(replicaId, true));
+            case VmInput.SecondaryReady(var replicaId, _)
+                    when !replicaId.epoch().isAfter(state.lastEpoch()) ->
+                    VmDecisionBuilder.actionOnly(new VmAction.StopReplica(replicaId, true));
             case VmInput.Reserved(var server, _, var epoch) ->
                     VmDecisionBuilder.actionOnly(new VmAction.Release(server, epoch));
             case VmInput.PairNotification _,
@@ -130,7 +130,7 @@ public final class VmStateMachine {
                     VmInput.ServerLost _,
                     VmInput.FenceProved _,
                     VmInput.BackOffElapsed _,
-                    VmInput.PeerVouchExpired _,
+                    VmInput.DeadlineExtensionExpired _,
                     VmInput.PriorityWaitElapsed _,
                     VmInput.SyncTimedOut _,
                     VmInput.Stabilized _,
@@ -140,13 +140,13 @@ public final class VmStateMachine {
     }
 
     /** Terminates a reported replica if it belongs to an obsolete epoch. */
-    private static Decision<VmEvent, VmAction> onReplicaSeen(Present state, RunRight runRight) {
-        if (expectedReplicas(state).contains(runRight)) {
+    private static Decision<VmEvent, VmAction> onReplicaSeen(Present state, ReplicaId replicaId) {
+        if (expectedReplicas(state).contains(replicaId)) {
             return VmDecisionBuilder.ignored("this is the expected instance");
         }
-        return runRight.epoch().isAfter(state.vm().epoch())
+        return replicaId.epoch().isAfter(state.vm().epoch())
                 ? VmDecisionBuilder.ignored("this epoch was never granted")
-                : VmDecisionBuilder.actionOnly(new VmAction.StopReplica(runRight, true));
+                : VmDecisionBuilder.actionOnly(new VmAction.StopReplica(replicaId, true));
     }
 
     private static boolean needsReservation(Present state, VmInput.Reserved reserved) {
@@ -155,8 +155,8 @@ public final class VmStateMachine {
                     case Placing s -> reserved.server().equals(s.candidate());
                     case Pairing s -> reserved.server().equals(s.candidate());
                     case BackingOff s ->
-                            RunRights.isHeldBy(
-                                    s.lastRunRight(), reserved.server(), reserved.incarnation());
+                            ReplicaIds.isHostedBy(
+                                    s.lastReplicaId(), reserved.server(), reserved.incarnation());
                     case Stopped _,
                             Waiting _,
                             Starting _,
@@ -172,13 +172,13 @@ public final class VmStateMachine {
                 || Stream.concat(
                                 expectedReplicas(state).stream(),
                                 state.vm().terminatingReplicas().stream())
-                        .anyMatch(runRight ->
-                                RunRights.isHeldBy(
-                                        runRight, reserved.server(), reserved.incarnation()));
+                        .anyMatch(replicaId ->
+                                ReplicaIds.isHostedBy(
+                                        replicaId, reserved.server(), reserved.incarnation()));
     }
 
-    private static List<RunRight> expectedReplicas(VmState state) {
-        return Stream.concat(RunRights.current(state).stream(), RunRights.secondary(state).stream())
+    private static List<ReplicaId> expectedReplicas(VmState state) {
+        return Stream.concat(ReplicaIds.current(state).stream(), ReplicaIds.secondary(state).stream())
                 .toList();
     }
 
@@ -186,16 +186,16 @@ public final class VmStateMachine {
             Waiting state, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.Tick _ ->
-                    VmPlacement.advance(
+                    VmPlacement.placeOrStop(
                                     new VmDecisionBuilder(context, state),
-                                    ServerEligibility.reportedRefusals(state.refusals()))
+                                    ServerEligibility.refusalsReportedByServers(state.refusals()))
                             .build();
             case VmInput.BackOffElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
-                    VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();
+                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of()).build();
             case VmInput.PriorityWaitElapsed(var epoch) when epoch.equals(state.vm().epoch()) ->
                     VmPlacement.advance(
                                     new VmDecisionBuilder(context, state),
-                                    ServerEligibility.reportedRefusals(state.refusals()),
+                                    ServerEligibility.refusalsReportedByServers(state.refusals()),
                                     true)
                             .build();
             default -> VmDecisionBuilder.ignoredInput("waiting for a server", input);
@@ -208,32 +208,32 @@ public final class VmStateMachine {
         return switch (input) {
             case VmInput.Reserved(var server, var incarnation, var epoch)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
-                    VmPlacement.grant(
+                    VmPlacement.grantStart(
                                     new VmDecisionBuilder(context, state)
                                             .addReportStep(
                                                     server
                                                             + " reserved "
                                                             + state.spec().memoryMiB()
                                                             + " MiB of memory"),
-                                    new RunRight(state.name(), epoch, server, incarnation))
+                                    new ReplicaId(state.name(), epoch, server, incarnation))
                             .build();
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.candidate()) && epoch.equals(nextEpoch) ->
-                    VmPlacement.advance(
+                    VmPlacement.placeOrStop(
                                     new VmDecisionBuilder(context, state),
-                                    ServerEligibility.withRefusal(state.refusals(), server, reason))
+                                    ServerEligibility.withReportedRefusal(state.refusals(), server, reason))
                             .build();
             // Try other servers instead of waiting for an unavailable candidate.
             case VmInput.Tick _ ->
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
                             .map(reason ->
-                                    VmPlacement.advance(
+                                    VmPlacement.placeOrStop(
                                                     new VmDecisionBuilder(context, state)
                                                             .addAction(
                                                                     new VmAction.Release(
                                                                             state.candidate(),
                                                                             nextEpoch)),
-                                                    ServerEligibility.withRefusal(
+                                                    ServerEligibility.withReportedRefusal(
                                                             state.refusals(),
                                                             state.candidate(),
                                                             reason))
@@ -251,41 +251,41 @@ public final class VmStateMachine {
     private static Decision<VmEvent, VmAction> whenStarting(
             Starting state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaStarted(var runRight, var detail, var timings)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.ReplicaStarted(var replicaId, var detail, var timings)
+                    when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onStarted(
                                     new VmDecisionBuilder(context, state),
-                                    runRight,
+                                    replicaId,
                                     detail,
                                     timings)
                             .build();
             case VmInput.ReplicaStartFailed failure
-                    when failure.runRight().equals(state.runRight()) ->
+                    when failure.replicaId().equals(state.replicaId()) ->
                     VmRecovery.onStartFailed(new VmDecisionBuilder(context, state), failure)
                             .build();
-            case VmInput.ReplicaGone(var runRight, var cause, var detail)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.ReplicaGone(var replicaId, var cause, var detail)
+                    when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onReplicaExited(
-                                    new VmDecisionBuilder(context, state), runRight, cause, detail)
+                                    new VmDecisionBuilder(context, state), replicaId, cause, detail)
                             .build();
-            default -> VmRecovery.handleServerLoss(state, state.runRight(), context, input);
+            default -> VmRecovery.handleServerLoss(state, state.replicaId(), context, input);
         };
     }
 
     private static Decision<VmEvent, VmAction> whenStopping(
             Stopping state, VmDecisionContext context, VmInput input) {
         return switch (input) {
-            case VmInput.ReplicaGone(var runRight, _, var detail)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.ReplicaGone(var replicaId, _, var detail)
+                    when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onStopped(
                                     new VmDecisionBuilder(context, state), state, detail, false)
                             .build();
-            case VmInput.ReplicaStartFailed(var runRight, var reason, _, var neverRan)
-                    when runRight.equals(state.runRight()) ->
+            case VmInput.ReplicaStartFailed(var replicaId, var reason, _, var neverRan)
+                    when replicaId.equals(state.replicaId()) ->
                     VmRecovery.onStopped(
                                     new VmDecisionBuilder(context, state), state, reason, neverRan)
                             .build();
-            default -> VmRecovery.handleServerLoss(state, state.runRight(), context, input);
+            default -> VmRecovery.handleServerLoss(state, state.replicaId(), context, input);
         };
     }
 
@@ -293,12 +293,12 @@ public final class VmStateMachine {
             FailingOver state, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.FenceProved fenceProved
-                    when RunRights.proofCovers(fenceProved, state.lostReplica())
-                            && RunRights.mayOutliveLease(state.vm(), fenceProved.proof()) ->
+                    when ReplicaIds.proofCovers(fenceProved, state.lostReplica())
+                            && ReplicaIds.mayRunDespiteProof(state.vm(), fenceProved.proof()) ->
                     VmDecisionBuilder.ignored(
                             "the lease expired, but the lockstep partner may be keeping the instance alive");
             case VmInput.FenceProved fenceProved
-                    when RunRights.proofCovers(fenceProved, state.lostReplica()) ->
+                    when ReplicaIds.proofCovers(fenceProved, state.lostReplica()) ->
                     VmRecovery.onFenceProved(
                                     new VmDecisionBuilder(context, state),
                                     state.lostReplica(),
@@ -319,17 +319,17 @@ public final class VmStateMachine {
             BackingOff state, VmDecisionContext context, VmInput input) {
         return switch (input) {
             case VmInput.BackOffElapsed(var epoch)
-                    when epoch.equals(state.lastRunRight().epoch()) ->
+                    when epoch.equals(state.lastReplicaId().epoch()) ->
                     VmRecovery.retryAfterBackOff(new VmDecisionBuilder(context, state), state)
                             .build();
             // No replica is running, so the VM can start elsewhere without waiting for the server
             // to be fenced.
             case VmInput.ServerLost(var server, var incarnation, _)
-                    when RunRights.isHeldBy(state.lastRunRight(), server, incarnation) ->
-                    VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();
+                    when ReplicaIds.isHostedBy(state.lastReplicaId(), server, incarnation) ->
+                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of()).build();
             case VmInput.FenceProved fenceProved
-                    when RunRights.proofCovers(fenceProved, state.lastRunRight()) ->
-                    VmPlacement.advance(new VmDecisionBuilder(context, state), List.of()).build();
+                    when ReplicaIds.proofCovers(fenceProved, state.lastReplicaId()) ->
+                    VmPlacement.placeOrStop(new VmDecisionBuilder(context, state), List.of()).build();
             default -> VmDecisionBuilder.ignoredInput("waiting to retry", input);
         };
     }

@@ -25,16 +25,16 @@ public final class CommonCpuFlags {
     /**
      * Creates the chooser for a VM.
      *
-     * @param servers each eligible server's report, or empty if it has not reported
+     * @param serverReports each eligible server's report, or empty if it has not reported
      */
-    public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> servers) {
+    public CommonCpuFlags(VmSpec spec, List<Optional<QemuInfo>> serverReports) {
         this.spec = spec;
         this.reportedCpus =
-                servers.stream()
+                serverReports.stream()
                         .flatMap(Optional::stream)
                         .map(qemu -> CpuIdentity.parse(qemu.cpu()))
                         .toList();
-        this.haveAllServersReported = reportedCpus.size() == servers.size();
+        this.haveAllServersReported = reportedCpus.size() == serverReports.size();
     }
 
     /**
@@ -67,7 +67,7 @@ public final class CommonCpuFlags {
                 .toList();
     }
 
-    public Optional<String> warning() {
+    public Optional<String> missingMitigationsWarning() {
         return !haveAllServersReported
                         && mitigations().findAny().isPresent()
                         && mitigations().noneMatch(spec.hardware().flags()::contains)

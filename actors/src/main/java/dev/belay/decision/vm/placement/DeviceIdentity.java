@@ -31,7 +31,7 @@ public final class DeviceIdentity {
     public static VmSpec resolve(
             VmSpec requested, VmSpec current, IntFunction<String> macGenerator) {
         var nicMatches = NicMatching.of(requested, current);
-        var slots = slotsFrom(current, requested);
+        var slots = inheritedSlots(current, requested);
         nicMatches.forEach((i, oldIndex) ->
                 slots.put(
                         Slots.nic(requested, i).key(),
@@ -39,8 +39,8 @@ public final class DeviceIdentity {
         slots.putAll(requested.slots());
         var specWithSlots = assignSlots(requested, slots, Map.of());
         return specWithSlots
-                .withNics(withMacs(specWithSlots, current, nicMatches, macGenerator))
-                .withBootOrder(bootOrder(requested, current))
+                .withNics(assignMacs(specWithSlots, current, nicMatches, macGenerator))
+                .withBootOrder(resolveBootOrder(requested, current))
                 .withBootOnce(current.bootOnce());
     }
 
@@ -51,14 +51,14 @@ public final class DeviceIdentity {
     public static VmSpec resolveForRevert(VmSpec requested, VmSpec current, VmSpec backupSpec) {
         var specWithSlots =
                 assignSlots(
-                        requested, slotsFrom(current, requested), slotsFrom(backupSpec, requested));
-        var bootDisk = BootOrder.diskName(backupSpec);
-        return BootOrder.diskName(specWithSlots).equals(bootDisk)
+                        requested, inheritedSlots(current, requested), inheritedSlots(backupSpec, requested));
+        var bootDisk = BootOrder.bootDiskName(backupSpec);
+        return BootOrder.bootDiskName(specWithSlots).equals(bootDisk)
                 ? specWithSlots
                 : specWithSlots.withBootOrder(bootDisk.stream().toList());
     }
 
-    private static Map<String, Integer> slotsFrom(VmSpec source, VmSpec requested) {
+    private static Map<String, Integer> inheritedSlots(VmSpec source, VmSpec requested) {
         var slots = new HashMap<String, Integer>();
         var sourceDevices = Slots.devices(source);
         for (var device : Slots.devices(requested)) {
@@ -73,7 +73,7 @@ public final class DeviceIdentity {
             VmSpec spec, Map<String, Integer> fixedSlots, Map<String, Integer> preferredSlots) {
         var devices = Slots.devices(spec);
         var slots = new HashMap<>(fixedSlots);
-        assign(
+        assignFirstFreeSlot(
                 devices,
                 slots,
                 device ->
@@ -81,11 +81,11 @@ public final class DeviceIdentity {
                                 preferredSlots.getOrDefault(device.key(), device.defaultSlot())));
         // Try the slots below the default first, so that a reattached device fills the gap that it
         // left.
-        assign(
+        assignFirstFreeSlot(
                 devices,
                 slots,
                 device ->
-                        IntStream.range(0, device.bus().size())
+                        IntStream.range(0, device.bus().slotCount())
                                 .map(step ->
                                         step <= device.defaultSlot()
                                                 ? device.defaultSlot() - step
@@ -95,7 +95,7 @@ public final class DeviceIdentity {
     }
 
     /** Puts each unassigned device into its first free candidate slot. */
-    private static void assign(
+    private static void assignFirstFreeSlot(
             List<Device> devices,
             Map<String, Integer> slots,
             Function<Device, IntStream> candidates) {
@@ -113,7 +113,7 @@ public final class DeviceIdentity {
         }
     }
 
-    private static List<NicSpec> withMacs(
+    private static List<NicSpec> assignMacs(
             VmSpec requested,
             VmSpec current,
             Map<Integer, Integer> nicMatches,
@@ -130,40 +130,40 @@ public final class DeviceIdentity {
             } else if (oldIndex != null) {
                 nics.add(nic.withMac(current.nics().get(oldIndex).mac()));
             } else {
-                int number = Slots.nic(requested, i).slotIn(requested);
-                while (!usedMacs.add(macGenerator.apply(number))) {
-                    number += Slots.Bus.NIC.size();
+                int macNumber = Slots.nic(requested, i).slotIn(requested);
+                while (!usedMacs.add(macGenerator.apply(macNumber))) {
+                    macNumber += Slots.Bus.NIC.slotCount();
                 }
-                nics.add(nic.withMac(macGenerator.apply(number)));
+                nics.add(nic.withMac(macGenerator.apply(macNumber)));
             }
         }
         return nics;
     }
 
-    private static List<String> bootOrder(VmSpec requested, VmSpec current) {
+    private static List<String> resolveBootOrder(VmSpec requested, VmSpec current) {
         var requestedOrder =
                 requested.bootOrder().isEmpty() ? current.bootOrder() : requested.bootOrder();
         var order = new ArrayList<>(requestedOrder);
         order.removeIf(
                 name -> BootOrder.isCdrom(current, name) && !BootOrder.isAttached(requested, name));
-        var firstDisk = Slots.disks(requested).map(Device::id).findFirst();
-        if (firstDisk.isEmpty() || requested.boot().isPresent()) {
+        var firstListedDisk = Slots.disks(requested).map(Device::id).findFirst();
+        if (firstListedDisk.isEmpty() || requested.boot().isPresent()) {
             return order;
         }
         var previousBootDisk =
-                BootOrder.diskName(current)
+                BootOrder.bootDiskName(current)
                         .filter(_ -> current.boot().isEmpty())
-                        .orElse(firstDisk.get());
-        boolean isFirstDiskNew = !BootOrder.isAttached(current, firstDisk.get());
+                        .orElse(firstListedDisk.get());
+        boolean isFirstDiskNew = !BootOrder.isAttached(current, firstListedDisk.get());
         boolean isBootDiskReplaced =
                 isFirstDiskNew && !BootOrder.isAttached(requested, previousBootDisk);
         // Without an explicit boot order, a user selects the boot disk by listing it first.
-        boolean isReordered =
+        boolean isChosenByDiskOrder =
                 requestedOrder.isEmpty()
                         && !isFirstDiskNew
                         && BootOrder.isAttached(requested, previousBootDisk);
-        var bootDisk = isBootDiskReplaced || isReordered ? firstDisk.get() : previousBootDisk;
-        if (order.isEmpty() && bootDisk.equals(firstDisk.get())) {
+        var bootDisk = isBootDiskReplaced || isChosenByDiskOrder ? firstListedDisk.get() : previousBootDisk;
+        if (order.isEmpty() && bootDisk.equals(firstListedDisk.get())) {
             return order;
         }
         order.replaceAll(name -> name.equals(previousBootDisk) ? bootDisk : name);
@@ -176,17 +176,17 @@ public final class DeviceIdentity {
     /** Returns the errors in a resolved spec. */
     public static List<FieldError> validate(VmSpec spec, VmSpec current) {
         var errors = new ArrayList<FieldError>();
-        var owners = new HashMap<List<?>, Device>();
+        var devicesBySlot = new HashMap<List<?>, Device>();
         for (var device : Slots.devices(spec)) {
             int slot = device.slotIn(spec);
-            var owner = owners.putIfAbsent(List.of(device.bus(), slot), device);
+            var owner = devicesBySlot.putIfAbsent(List.of(device.bus(), slot), device);
             if (owner != null) {
                 errors.add(
                         new FieldError(
                                 device.key() + ".slot",
                                 "'%s' and '%s' would share slot %d; choose another slot, or omit it"
                                         .formatted(owner.id(), device.id(), slot)));
-            } else if (slot >= device.bus().size() && spec.adopted().isEmpty()) {
+            } else if (slot >= device.bus().slotCount() && spec.adopted().isEmpty()) {
                 errors.add(
                         new FieldError(
                                 device.key(),
@@ -214,14 +214,14 @@ public final class DeviceIdentity {
         var remedy =
                 "To boot from another disk: belay vm change %s --boot-order <disk>"
                         .formatted(current.name());
-        var bootDisk = BootOrder.diskName(resolved).filter(_ -> resolved.boot().isEmpty());
+        var bootDisk = BootOrder.bootDiskName(resolved).filter(_ -> resolved.boot().isEmpty());
         if (bootDisk.isPresent() && !BootOrder.isAttached(resolved, bootDisk.get())) {
             warnings.add(
                     "The boot disk '%s' is detached, so the VM may not boot until you add it again. %s"
                             .formatted(bootDisk.get(), remedy));
         } else if (bootDisk.isPresent()
                 && requested.bootOrder().isEmpty()
-                && !bootDisk.equals(BootOrder.diskName(current))) {
+                && !bootDisk.equals(BootOrder.bootDiskName(current))) {
             warnings.add("The boot disk is now '%s'. %s".formatted(bootDisk.get(), remedy));
         } else if (bootDisk.isPresent()
                 && requested.bootOrder().isEmpty()

@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.joining;
 
 import dev.belay.decision.DiskJob;
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.PairPurpose;
@@ -27,13 +27,13 @@ public final class DiskJobConflicts {
             return false;
         }
         var vm = present.vm();
-        boolean isUnhealthy =
-                RunRights.current(state)
-                        .flatMap(runRight ->
-                                view.worstUnhealthyComponent(runRight.server(), vm.spec()))
+        boolean isServerUnhealthy =
+                ReplicaIds.current(state)
+                        .flatMap(replicaId ->
+                                view.worstUnhealthyComponent(replicaId.server(), vm.spec()))
                         .isPresent();
         boolean willBeKilled = vm.deleting() || vm.intent().revert().isPresent();
-        return vm.diskLender().isEmpty() && !willBeKilled && !(isUnhealthy && vm.shouldRun());
+        return vm.diskLender().isEmpty() && !willBeKilled && !(isServerUnhealthy && vm.shouldRun());
     }
 
     /** Describes the jobs that are delaying a planned change, if any. */
@@ -42,8 +42,8 @@ public final class DiskJobConflicts {
             return Optional.empty();
         }
         boolean isEvacuating =
-                RunRights.current(state)
-                        .filter(runRight -> view.isInMaintenance(runRight.server()))
+                ReplicaIds.current(state)
+                        .filter(replicaId -> view.isInMaintenance(replicaId.server()))
                         .isPresent();
         return isEvacuating || plannedChange(state, view).isPresent()
                 ? Optional.of(describeJobs(state.vm()))
@@ -65,13 +65,13 @@ public final class DiskJobConflicts {
     /** Returns the name of the planned change that is pending or in progress. */
     public static Optional<String> plannedChange(VmState.Present state, ClusterView view) {
         var vm = state.vm();
-        if (RunRights.isDownOrFailingOver(state) || vm.diskLender().isPresent()) {
+        if (ReplicaIds.isDownOrFailingOver(state) || vm.diskLender().isPresent()) {
             return Optional.empty();
         }
         if (!vm.shouldRun()) {
             return Optional.of("shutdown");
         }
-        if (vm.isGrowing() && RunRights.secondary(state).isPresent()) {
+        if (vm.isResizingDisks() && ReplicaIds.secondary(state).isPresent()) {
             return Optional.of("disk resize");
         }
         if (isMigrating(state, view)) {
@@ -85,10 +85,10 @@ public final class DiskJobConflicts {
 
     private static boolean isMigrating(VmState.Present state, ClusterView view) {
         return switch (state) {
-            case VmState.Running s -> EvacuationPolicy.isReadyToMigrate(s.vm(), s.runRight(), view);
+            case VmState.Running s -> EvacuationPolicy.isReadyToMigrate(s.vm(), s.replicaId(), view);
             case VmState.Pairing s -> s.purpose() == PairPurpose.MIGRATION;
             case VmState.Syncing s -> s.purpose() == PairPurpose.MIGRATION;
-            case VmState.Lockstep s -> EvacuationPolicy.survivingReplica(s, view).isPresent();
+            case VmState.Lockstep s -> EvacuationPolicy.replicaToKeepIfPairMustSplit(s, view).isPresent();
             default -> false;
         };
     }
@@ -99,7 +99,7 @@ public final class DiskJobConflicts {
                 ? vm.needsLockstep()
                         && vm.mirror().isPresent()
                         && PairEligibility.hasCandidate(
-                                vm, PairPurpose.LOCKSTEP, s.runRight(), view)
+                                vm, PairPurpose.LOCKSTEP, s.replicaId(), view)
                 : state instanceof VmState.Lockstep && !vm.needsLockstep();
     }
 }

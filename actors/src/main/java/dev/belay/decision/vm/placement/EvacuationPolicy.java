@@ -9,7 +9,7 @@ import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.ProtectionLevel;
 import java.util.List;
@@ -45,14 +45,14 @@ public final class EvacuationPolicy {
     private EvacuationPolicy() {}
 
     /** Returns whether the VM should be live-migrated, regardless of whether a target exists. */
-    public static boolean shouldMigrate(Vm vm, RunRight runRight, ClusterView view) {
+    public static boolean shouldMigrate(Vm vm, ReplicaId replicaId, ClusterView view) {
         return vm.shouldRun()
                 && vm.spec().level() != ProtectionLevel.SYSTEM
-                && !vm.spec().isPinned()
-                && shouldLeave(vm, runRight.server(), view);
+                && !vm.spec().isPinnedByLocalDisk()
+                && shouldLeaveServer(vm, replicaId.server(), view);
     }
 
-    public static boolean shouldLeave(Vm vm, ServerName server, ClusterView view) {
+    public static boolean shouldLeaveServer(Vm vm, ServerName server, ClusterView view) {
         return isDepartureRequested(vm, server, view)
                 || (view.worstUnhealthyComponent(server, vm.spec()).isPresent()
                         && !isProtectedByMirror(vm, server, view));
@@ -80,10 +80,10 @@ public final class EvacuationPolicy {
                                 .or(() -> serverView.worstUnhealthyComponent(Kind.DRIVE)));
     }
 
-    public static boolean isReadyToMigrate(Vm vm, RunRight runRight, ClusterView view) {
-        return shouldMigrate(vm, runRight, view)
-                && vm.secondarySearch().failures() < MAX_MIGRATION_ATTEMPTS
-                && PairEligibility.hasCandidate(vm, PairPurpose.MIGRATION, runRight, view);
+    public static boolean isReadyToMigrate(Vm vm, ReplicaId replicaId, ClusterView view) {
+        return shouldMigrate(vm, replicaId, view)
+                && vm.pairingAttempts().failures() < MAX_MIGRATION_ATTEMPTS
+                && PairEligibility.hasCandidate(vm, PairPurpose.MIGRATION, replicaId, view);
     }
 
     /**
@@ -92,7 +92,7 @@ public final class EvacuationPolicy {
      * new secondary there. An unhealthy component splits the pair only if the component is on the
      * primary's server.
      */
-    public static Optional<RunRight> survivingReplica(Lockstep state, ClusterView view) {
+    public static Optional<ReplicaId> replicaToKeepIfPairMustSplit(Lockstep state, ClusterView view) {
         boolean primaryMustLeave = isDepartureRequested(state.vm(), state.primary().server(), view);
         boolean secondaryMustLeave =
                 isDepartureRequested(state.vm(), state.secondary().server(), view);
@@ -125,7 +125,7 @@ public final class EvacuationPolicy {
                         state.vm(), PairPurpose.LOCKSTEP, view, state.primary(), List.of())
                 .anyMatch(server ->
                         server.freeMiB()
-                                >= PairEligibility.secondaryMiB(state.spec(), PairPurpose.LOCKSTEP)
+                                >= PairEligibility.secondServerMemoryMiB(state.spec(), PairPurpose.LOCKSTEP)
                                         + VmPriority.claimedMiB(state.spec(), server, view));
     }
 
@@ -148,13 +148,13 @@ public final class EvacuationPolicy {
                                 .isPresent());
     }
 
-    public static String departureReason(Vm vm, RunRight replica, ClusterView view) {
+    public static String departureReason(Vm vm, ReplicaId replica, ClusterView view) {
         var server = replica.server();
         if (vm.shouldMigrateFrom(server)) {
             return "migration requested to server " + vm.migrationTarget().orElseThrow();
         }
         return view.isInMaintenance(server)
-                ? departureReason(server)
+                ? maintenanceReason(server)
                 : view.worstUnhealthyComponent(server, vm.spec())
                         .map(component ->
                                 "on server %s, %s"
@@ -164,11 +164,11 @@ public final class EvacuationPolicy {
                         .orElseGet(() -> "migrating away from server " + server);
     }
 
-    public static String departureReason(RunRight replica) {
-        return departureReason(replica.server());
+    public static String maintenanceReason(ReplicaId replica) {
+        return maintenanceReason(replica.server());
     }
 
-    public static String departureReason(ServerName server) {
+    public static String maintenanceReason(ServerName server) {
         return ServerExplanation.maintenanceReason(server);
     }
 
@@ -178,13 +178,13 @@ public final class EvacuationPolicy {
      * VM.
      */
     public static Optional<String> reasonToRestartElsewhere(
-            Vm vm, RunRight lastRunRight, ClusterView view) {
+            Vm vm, ReplicaId lastReplicaId, ClusterView view) {
         var reason =
-                view.isInMaintenance(lastRunRight.server())
-                        ? Optional.of(ServerExplanation.maintenanceReason(lastRunRight.server()))
-                        : view.worstUnhealthyComponent(lastRunRight.server(), vm.spec())
+                view.isInMaintenance(lastReplicaId.server())
+                        ? Optional.of(ServerExplanation.maintenanceReason(lastReplicaId.server()))
+                        : view.worstUnhealthyComponent(lastReplicaId.server(), vm.spec())
                                 .map(ServerExplanation::unhealthyReason);
-        return reason.filter(_ -> findRestartTarget(vm, lastRunRight, view).isPresent());
+        return reason.filter(_ -> findRestartTarget(vm, lastReplicaId, view).isPresent());
     }
 
     /**
@@ -192,14 +192,14 @@ public final class EvacuationPolicy {
      * for a restart only if such a server exists.
      */
     public static Optional<ServerView> findRestartTarget(
-            Vm vm, RunRight runRight, ClusterView view) {
-        if (view.disarmPeriod().isPresent() || vm.spec().isPinned()) {
+            Vm vm, ReplicaId replicaId, ClusterView view) {
+        if (view.disarmPeriod().isPresent() || vm.spec().isPinnedByLocalDisk()) {
             return Optional.empty();
         }
         var spec = vm.spec();
-        var currentServer = view.server(runRight.server());
+        var currentServer = view.server(replicaId.server());
         return ServerEligibility.rankServers(spec, view)
-                .filter(server -> !server.name().equals(runRight.server()))
+                .filter(server -> !server.name().equals(replicaId.server()))
                 .filter(server ->
                         currentServer
                                 .flatMap(source ->

@@ -1,10 +1,10 @@
 package dev.belay.decision.vm.placement;
 
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
@@ -24,7 +24,7 @@ public final class FailoverCandidates {
      *
      * @param diskConflicts one message per disk file that another VM is already using
      */
-    public record Candidate(VmSpec vm, List<String> diskConflicts) {
+    public record Candidate(VmSpec spec, List<String> diskConflicts) {
         public Candidate {
             diskConflicts = List.copyOf(diskConflicts);
         }
@@ -47,8 +47,8 @@ public final class FailoverCandidates {
     private static boolean mayTakeOver(ServerName server, Present state) {
         return state.vm().shouldRun()
                 && ServerEligibility.hasUpToDateDisks(state.vm(), server)
-                && !isOn(server, RunRights.current(state))
-                && !(state instanceof VmState.Lockstep && isOn(server, RunRights.secondary(state)));
+                && !isOn(server, ReplicaIds.current(state))
+                && !(state instanceof VmState.Lockstep && isOn(server, ReplicaIds.secondary(state)));
     }
 
     /**
@@ -62,8 +62,8 @@ public final class FailoverCandidates {
                 : vm.spec();
     }
 
-    private static boolean isOn(ServerName server, Optional<RunRight> runRight) {
-        return runRight.filter(replica -> replica.server().equals(server)).isPresent();
+    private static boolean isOn(ServerName server, Optional<ReplicaId> replicaId) {
+        return replicaId.filter(replica -> replica.server().equals(server)).isPresent();
     }
 
     /**
@@ -73,10 +73,10 @@ public final class FailoverCandidates {
     private static Map<String, VmName> writersByPath(ServerName server, Collection<Present> vms) {
         var writersByPath = new HashMap<String, VmName>();
         for (var state : vms) {
-            var runRight = RunRights.current(state);
-            if (runRight.isPresent()) {
-                writableFileDisks(state.spec())
-                        .filter(disk -> disk.kind() == DiskKind.SHARED || isOn(server, runRight))
+            var replicaId = ReplicaIds.current(state);
+            if (replicaId.isPresent()) {
+                writableUserSuppliedDisks(state.spec())
+                        .filter(disk -> disk.kind() == DiskKind.SHARED || isOn(server, replicaId))
                         .flatMap(disk -> disk.path().stream())
                         .forEach(path -> writersByPath.putIfAbsent(path, state.name()));
             }
@@ -84,13 +84,13 @@ public final class FailoverCandidates {
         return writersByPath;
     }
 
-    private static Stream<DiskSpec> writableFileDisks(VmSpec spec) {
+    private static Stream<DiskSpec> writableUserSuppliedDisks(VmSpec spec) {
         return spec.disks().stream()
                 .filter(disk -> !disk.kind().isCreatedByBelay() && !disk.readOnly());
     }
 
     private static List<String> diskConflicts(VmSpec spec, Map<String, VmName> writersByPath) {
-        return writableFileDisks(spec)
+        return writableUserSuppliedDisks(spec)
                 .flatMap(disk ->
                         disk.path().stream()
                                 .filter(path ->

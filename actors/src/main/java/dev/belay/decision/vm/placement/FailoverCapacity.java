@@ -4,7 +4,7 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.cluster.ClusterView.Shortage;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
@@ -28,7 +28,7 @@ public final class FailoverCapacity {
     private static final Comparator<Present> PLACEMENT_ORDER =
             Comparator.comparingInt((Present state) -> -state.spec().priority())
                     .thenComparingInt(state -> -state.spec().memoryMiB())
-                    .thenComparing(state -> name(state).value());
+                    .thenComparing(state -> vmName(state).value());
 
     private FailoverCapacity() {}
 
@@ -42,9 +42,9 @@ public final class FailoverCapacity {
         for (var state : vms) {
             // A lockstep secondary already has its memory reserved.
             if (state.vm().shouldRun() && !(state instanceof Lockstep)) {
-                RunRights.current(state)
-                        .ifPresent(runRight ->
-                                byServer.computeIfAbsent(runRight.server(), _ -> new ArrayList<>())
+                ReplicaIds.current(state)
+                        .ifPresent(replicaId ->
+                                byServer.computeIfAbsent(replicaId.server(), _ -> new ArrayList<>())
                                         .add(state));
             }
         }
@@ -59,23 +59,23 @@ public final class FailoverCapacity {
         var refusals = List.of(new PlacementRefusal(failedServer, "already down", true));
         var shortages = new HashMap<VmName, Shortage>();
         var placedVms = new ArrayList<VmName>();
-        var remainingView = view;
+        var viewAfterPlacements = view;
         for (var state : vms.stream().sorted(PLACEMENT_ORDER).toList()) {
             var target =
-                    ServerEligibility.bestServerAllowingQuarantine(
-                            state.vm(), remainingView, refusals);
+                    ServerEligibility.bestServerIncludingQuarantined(
+                            state.vm(), viewAfterPlacements, refusals);
             if (target.isPresent()) {
-                placedVms.add(name(state));
-                remainingView =
-                        withMemoryReserved(remainingView, target.get(), state.spec().memoryMiB());
-            } else if (ServerEligibility.bestServerAllowingQuarantine(state.vm(), view, refusals)
+                placedVms.add(vmName(state));
+                viewAfterPlacements =
+                        withMemoryReserved(viewAfterPlacements, target.get(), state.spec().memoryMiB());
+            } else if (ServerEligibility.bestServerIncludingQuarantined(state.vm(), view, refusals)
                     .isPresent()) {
                 shortages.put(
-                        name(state),
+                        vmName(state),
                         new Shortage(
                                 placedVms.subList(0, Math.min(MAX_LISTED_VMS, placedVms.size())),
                                 Math.max(0, placedVms.size() - MAX_LISTED_VMS),
-                                missingMiB(state, remainingView, refusals)));
+                                missingMiB(state, viewAfterPlacements, refusals)));
             }
         }
         return shortages;
@@ -94,9 +94,9 @@ public final class FailoverCapacity {
     }
 
     private static int missingMiB(
-            Present state, ClusterView remainingView, List<PlacementRefusal> refusals) {
+            Present state, ClusterView viewAfterPlacements, List<PlacementRefusal> refusals) {
         int neededMiB = state.spec().memoryMiB();
-        return remainingView.servers().stream()
+        return viewAfterPlacements.servers().stream()
                 .filter(server ->
                         ServerEligibility.canStartIgnoringQuarantine(
                                 state.vm(), server.withFreeMemory(neededMiB), refusals))
@@ -106,7 +106,7 @@ public final class FailoverCapacity {
                 .orElse(neededMiB);
     }
 
-    private static VmName name(Present state) {
+    private static VmName vmName(Present state) {
         return state.name();
     }
 }

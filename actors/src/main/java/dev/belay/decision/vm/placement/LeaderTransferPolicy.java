@@ -1,6 +1,6 @@
 package dev.belay.decision.vm.placement;
 
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.ProtectionLevel;
@@ -21,14 +21,14 @@ import java.util.Optional;
  * <p>Time is measured in polls, which occur at a fixed interval whether or not this node leads. The
  * state is local to each node.
  *
- * @param candidate the preferred leader at the last poll
+ * @param preferredLeader the preferred leader at the last poll
  * @param consecutivePolls the number of consecutive polls that chose that candidate
  * @param pollsSinceTransfer the polls since this node's last transfer, capped at {@link
  *     #MAX_COUNTED_POLLS}
  * @param backoffExponent how many times the cooldown has doubled
  */
 public record LeaderTransferPolicy(
-        Optional<ServerName> candidate,
+        Optional<ServerName> preferredLeader,
         int consecutivePolls,
         int pollsSinceTransfer,
         int backoffExponent) {
@@ -38,13 +38,13 @@ public record LeaderTransferPolicy(
     static final int BASE_COOLDOWN_POLLS = 60;
 
     /** The backoff resets if this many cooldown periods pass between two transfers. */
-    static final int BACKOFF_RESET_COOLDOWNS = 10;
+    static final int COOLDOWNS_UNTIL_BACKOFF_RESET = 10;
 
     /** Caps the cooldown at about an hour. */
     static final int MAX_BACKOFF_EXPONENT = 6;
 
     private static final int MAX_COUNTED_POLLS =
-            BACKOFF_RESET_COOLDOWNS * (BASE_COOLDOWN_POLLS << MAX_BACKOFF_EXPONENT);
+            COOLDOWNS_UNTIL_BACKOFF_RESET * (BASE_COOLDOWN_POLLS << MAX_BACKOFF_EXPONENT);
 
     public static final LeaderTransferPolicy INITIAL =
             new LeaderTransferPolicy(Optional.empty(), 0, MAX_COUNTED_POLLS, 0);
@@ -62,33 +62,33 @@ public record LeaderTransferPolicy(
      *
      * @param transferTo the voter to transfer leadership to, if any
      */
-    public record PollResult(LeaderTransferPolicy next, Optional<ServerName> transferTo) {}
+    public record PollResult(LeaderTransferPolicy nextPolicy, Optional<ServerName> transferTo) {}
 
     public PollResult poll(ServerName leader, List<Voter> voters) {
         if (pollsSinceTransfer < cooldownPolls()) {
-            return new PollResult(pollAsFollower(), Optional.empty());
+            return new PollResult(skipPoll(), Optional.empty());
         }
-        var newCandidate = findBetterLeader(leader, voters);
+        var betterLeader = findBetterLeader(leader, voters);
         int streak =
-                newCandidate.isPresent() && newCandidate.equals(candidate)
+                betterLeader.isPresent() && betterLeader.equals(preferredLeader)
                         ? consecutivePolls + 1
                         : 1;
-        if (newCandidate.isEmpty() || streak < MIN_STABLE_POLLS) {
+        if (betterLeader.isEmpty() || streak < MIN_STABLE_POLLS) {
             return new PollResult(
                     new LeaderTransferPolicy(
-                            newCandidate, streak, nextPollCount(), backoffExponent),
+                            betterLeader, streak, nextPollCount(), backoffExponent),
                     Optional.empty());
         }
         int nextExponent =
-                pollsSinceTransfer < BACKOFF_RESET_COOLDOWNS * cooldownPolls()
+                pollsSinceTransfer < COOLDOWNS_UNTIL_BACKOFF_RESET * cooldownPolls()
                         ? Math.min(backoffExponent + 1, MAX_BACKOFF_EXPONENT)
                         : 0;
         return new PollResult(
-                new LeaderTransferPolicy(Optional.empty(), 0, 0, nextExponent), newCandidate);
+                new LeaderTransferPolicy(Optional.empty(), 0, 0, nextExponent), betterLeader);
     }
 
     /** Advances time by one poll while another node is the leader. */
-    public LeaderTransferPolicy pollAsFollower() {
+    public LeaderTransferPolicy skipPoll() {
         return new LeaderTransferPolicy(Optional.empty(), 0, nextPollCount(), backoffExponent);
     }
 
@@ -127,16 +127,16 @@ public record LeaderTransferPolicy(
      */
     public static int failureCost(
             ServerName node, Collection<Present> vms, boolean isInMaintenance) {
-        boolean hostsPrimary =
+        boolean hostsLockstepPrimary =
                 vms.stream()
                         .filter(state -> state.spec().level() == ProtectionLevel.SYSTEM)
-                        .flatMap(state -> RunRights.current(state).stream())
-                        .anyMatch(runRight -> runRight.server().equals(node));
+                        .flatMap(state -> ReplicaIds.current(state).stream())
+                        .anyMatch(replicaId -> replicaId.server().equals(node));
         boolean hostsSecondary =
                 vms.stream()
-                        .flatMap(state -> RunRights.secondary(state).stream())
-                        .anyMatch(runRight -> runRight.server().equals(node));
-        if (hostsPrimary) {
+                        .flatMap(state -> ReplicaIds.secondary(state).stream())
+                        .anyMatch(replicaId -> replicaId.server().equals(node));
+        if (hostsLockstepPrimary) {
             return 2;
         }
         return hostsSecondary || isInMaintenance ? 1 : 0;

@@ -36,43 +36,43 @@ final class NicMatching {
      * Maps NIC indexes in the requested spec to indexes in the current spec. A new NIC has no
      * entry.
      */
-    static Map<Integer, Integer> of(VmSpec requestedSpec, VmSpec currentSpec) {
+    static Map<Integer, Integer> of(VmSpec requestedSpec, VmSpec existingSpec) {
         var requested = requestedSpec.nics();
-        var existing = currentSpec.nics();
+        var existing = existingSpec.nics();
         var matching = new NicMatching(requested, existing);
-        matching.match((newIndex, oldIndex) ->
-                requested.get(newIndex).mac().equals(existing.get(oldIndex).mac()));
-        matching.match((newIndex, oldIndex) ->
-                requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, newIndex).key(), -1)
-                        == Slots.nic(currentSpec, oldIndex).slotIn(currentSpec));
+        matching.matchRemaining((requestedIndex, existingIndex) ->
+                requested.get(requestedIndex).mac().equals(existing.get(existingIndex).mac()));
+        matching.matchRemaining((requestedIndex, existingIndex) ->
+                requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, requestedIndex).key(), -1)
+                        == Slots.nic(existingSpec, existingIndex).slotIn(existingSpec));
         // A NIC that specifies an unknown MAC address is more likely to be new, so it is matched
         // last.
         matching.matchByKeys(nic -> nic.mac().isEmpty());
         matching.matchByKeys(_ -> true);
-        matching.match(Integer::equals);
+        matching.matchRemaining(Integer::equals);
         return matching.matches;
     }
 
     private void matchByKeys(Predicate<NicSpec> filter) {
         for (var key : MATCH_KEYS) {
             BiPredicate<Integer, Integer> hasSameKey =
-                    (newIndex, oldIndex) ->
-                            filter.test(requested.get(newIndex))
-                                    && key.apply(requested.get(newIndex))
-                                            .equals(key.apply(existing.get(oldIndex)));
+                    (requestedIndex, existingIndex) ->
+                            filter.test(requested.get(requestedIndex))
+                                    && key.apply(requested.get(requestedIndex))
+                                            .equals(key.apply(existing.get(existingIndex)));
             // List positions are comparable only if the number of NICs is unchanged.
             if (requested.size() == existing.size()) {
-                match(hasSameKey.and(Integer::equals));
+                matchRemaining(hasSameKey.and(Integer::equals));
             }
-            match(hasSameKey);
+            matchRemaining(hasSameKey);
         }
     }
 
-    private void match(BiPredicate<Integer, Integer> rule) {
-        for (int newIndex = 0; newIndex < requested.size(); newIndex++) {
-            for (int oldIndex = 0; oldIndex < existing.size(); oldIndex++) {
-                if (!matches.containsValue(oldIndex) && rule.test(newIndex, oldIndex)) {
-                    matches.putIfAbsent(newIndex, oldIndex);
+    private void matchRemaining(BiPredicate<Integer, Integer> rule) {
+        for (int requestedIndex = 0; requestedIndex < requested.size(); requestedIndex++) {
+            for (int existingIndex = 0; existingIndex < existing.size(); existingIndex++) {
+                if (!matches.containsValue(existingIndex) && rule.test(requestedIndex, existingIndex)) {
+                    matches.putIfAbsent(requestedIndex, existingIndex);
                 }
             }
         }

@@ -11,7 +11,7 @@ import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.VmSpec;
@@ -35,7 +35,7 @@ public final class PairEligibility {
     private PairEligibility() {}
 
     /** Returns the memory that the second server has to reserve for the VM. */
-    public static int secondaryMiB(VmSpec spec, PairPurpose purpose) {
+    public static int secondServerMemoryMiB(VmSpec spec, PairPurpose purpose) {
         return switch (purpose) {
             case LOCKSTEP -> SECONDARY_MEMORY_FACTOR * spec.memoryMiB();
             case MIRROR -> 0;
@@ -44,8 +44,8 @@ public final class PairEligibility {
     }
 
     public static boolean hasCandidate(
-            Vm vm, PairPurpose purpose, RunRight runRight, ClusterView view) {
-        return candidates(vm, purpose, view, runRight, List.of()).findAny().isPresent();
+            Vm vm, PairPurpose purpose, ReplicaId sourceReplica, ClusterView view) {
+        return candidates(vm, purpose, view, sourceReplica, List.of()).findAny().isPresent();
     }
 
     /** Returns the servers that appear eligible for this purpose, best first. */
@@ -53,10 +53,10 @@ public final class PairEligibility {
             Vm vm,
             PairPurpose purpose,
             ClusterView view,
-            RunRight runRight,
+            ReplicaId sourceReplica,
             List<PlacementRefusal> priorRefusals) {
-        var source = view.server(runRight.server());
-        if (sourceRefusal(purpose, runRight.server(), source).isPresent()) {
+        var source = view.server(sourceReplica.server());
+        if (sourceRefusal(purpose, sourceReplica.server(), source).isPresent()) {
             return Stream.empty();
         }
         Predicate<ServerView> isEligible =
@@ -65,7 +65,7 @@ public final class PairEligibility {
                                 .isEmpty();
         var otherServers =
                 ServerEligibility.rankServers(vm.spec(), view)
-                        .filter(server -> !server.name().equals(runRight.server()))
+                        .filter(server -> !server.name().equals(sourceReplica.server()))
                         .toList();
         var eligibleServers = otherServers.stream().filter(isEligible).toList();
         // Quarantined servers are the last resort.
@@ -81,14 +81,14 @@ public final class PairEligibility {
             Vm vm,
             PairPurpose purpose,
             ClusterView view,
-            RunRight runRight,
+            ReplicaId sourceReplica,
             List<PlacementRefusal> priorRefusals) {
-        var source = view.server(runRight.server());
-        return sourceRefusal(purpose, runRight.server(), source)
+        var source = view.server(sourceReplica.server());
+        return sourceRefusal(purpose, sourceReplica.server(), source)
                 .map(List::of)
                 .orElseGet(() ->
                         view.servers().stream()
-                                .filter(server -> !server.name().equals(runRight.server()))
+                                .filter(server -> !server.name().equals(sourceReplica.server()))
                                 .sorted(Comparator.comparing(server -> server.name().value()))
                                 .flatMap(server ->
                                         refusal(
@@ -103,7 +103,7 @@ public final class PairEligibility {
     }
 
     /**
-     * Returns why {@code server} is not eligible for this purpose.
+     * Returns why {@code target} is not eligible for this purpose.
      *
      * @param source the server that runs the VM
      */
@@ -112,35 +112,35 @@ public final class PairEligibility {
             PairPurpose purpose,
             ClusterView view,
             ServerView source,
-            ServerView server,
+            ServerView target,
             List<PlacementRefusal> priorRefusals) {
-        int neededMiB = secondaryMiB(vm.spec(), purpose);
-        return wrongTargetRefusal(vm, purpose, server)
+        int neededMiB = secondServerMemoryMiB(vm.spec(), purpose);
+        return wrongTargetRefusal(vm, purpose, target)
                 .or(() ->
                         ServerEligibility.refusal(
                                 vm,
                                 neededMiB,
-                                isOnlyPossibleMirror(vm, purpose, view)
-                                        ? server.withMissingPrerequisites(
+                                isAdoptedVmWithSoleMirrorCandidate(vm, purpose, view)
+                                        ? target.withMissingPrerequisites(
                                                 Map.of(vm.spec().name(), ""))
-                                        : server,
+                                        : target,
                                 priorRefusals))
-                .or(() -> targetRefusal(vm.spec(), purpose, source, server))
-                .or(() -> tscScalingRefusal(vm.spec(), purpose, view.servers(), source, server))
-                .or(() -> healthRefusal(vm, purpose, source, server))
+                .or(() -> compatibilityRefusal(vm.spec(), purpose, source, target))
+                .or(() -> tscScalingRefusal(vm.spec(), purpose, view.servers(), source, target))
+                .or(() -> healthRefusal(vm, purpose, source, target))
                 .or(() ->
                         view.disarmPeriod()
                                 .map(disarmPeriod ->
                                         new PlacementRefusal(
-                                                server.name(), disarmPeriod.describe(), false)))
-                .or(() -> VmPriority.priorityRefusal(vm.spec(), neededMiB, server, view));
+                                                target.name(), disarmPeriod.describe(), false)))
+                .or(() -> VmPriority.priorityRefusal(vm.spec(), neededMiB, target, view));
     }
 
     /**
      * Returns whether an adopted (libvirt-launched) VM has only one possible mirror server. A disk
      * copy there is worth having even if that server's libvirt cannot start the VM.
      */
-    private static boolean isOnlyPossibleMirror(Vm vm, PairPurpose purpose, ClusterView view) {
+    private static boolean isAdoptedVmWithSoleMirrorCandidate(Vm vm, PairPurpose purpose, ClusterView view) {
         return purpose == PairPurpose.MIRROR
                 && vm.spec().adopted().isPresent()
                 && view.servers().size() == 2;
@@ -205,20 +205,20 @@ public final class PairEligibility {
     /**
      * Returns a refusal if the VM's current server cannot be paired with any target.
      *
-     * @param server empty if the server's status is unknown, in which case compatibility cannot be
+     * @param sourceView empty if the server's status is unknown, in which case compatibility cannot be
      *     checked
      */
     static Optional<PlacementRefusal> sourceRefusal(
-            PairPurpose purpose, ServerName name, Optional<ServerView> server) {
-        return server.map(source -> qemuProblem(purpose, source))
+            PairPurpose purpose, ServerName sourceName, Optional<ServerView> sourceView) {
+        return sourceView.map(source -> qemuProblem(purpose, source))
                 .orElse(Optional.of("the server's status is not known yet"))
                 .map(reason ->
                         new PlacementRefusal(
-                                name, "the VM is running there, but " + reason, false));
+                                sourceName, "the VM is running there, but " + reason, false));
     }
 
     /** Returns why the target's QEMU or CPU cannot receive a VM from the source. */
-    static Optional<PlacementRefusal> targetRefusal(
+    static Optional<PlacementRefusal> compatibilityRefusal(
             VmSpec spec, PairPurpose purpose, ServerView source, ServerView target) {
         if (spec.runsOnXen()) {
             return Optional.of(
@@ -309,8 +309,8 @@ public final class PairEligibility {
                 isMigration ? nativeTargetCpu.afterMigrationFrom(sourceCpu) : nativeTargetCpu;
         return spec.hardware()
                 .cpu()
-                .map(cpu -> targetCpu.differenceFrom(sourceCpu, source.name(), cpu))
-                .orElseGet(() -> targetCpu.differenceFrom(sourceCpu, source.name()))
+                .map(vmCpuModel -> targetCpu.incompatibilityWith(sourceCpu, source.name(), vmCpuModel))
+                .orElseGet(() -> targetCpu.incompatibilityWith(sourceCpu, source.name()))
                 .or(() ->
                         targetCpu
                                 .unsupportedFlags(spec.hardware().flags())
@@ -332,11 +332,11 @@ public final class PairEligibility {
         if (purpose != PairPurpose.MIGRATION || spec.adopted().isPresent()) {
             return Optional.empty();
         }
-        var targetCpu = cpu(target);
+        var targetCpu = cpuOf(target);
         return servers.stream()
-                .filter(_ -> targetCpu.scalesTsc() && !targetCpu.hasSameTscRate(cpu(source)))
+                .filter(_ -> targetCpu.scalesTsc() && !targetCpu.hasSameTscRate(cpuOf(source)))
                 .filter(server -> spec.placement().allows(server.name()))
-                .filter(server -> !cpu(server).scalesTsc() && cpu(server).hasSameTscRate(targetCpu))
+                .filter(server -> !cpuOf(server).scalesTsc() && cpuOf(server).hasSameTscRate(targetCpu))
                 .findFirst()
                 .map(server ->
                         new PlacementRefusal(
@@ -346,7 +346,7 @@ public final class PairEligibility {
                                 false));
     }
 
-    private static CpuIdentity cpu(ServerView server) {
+    private static CpuIdentity cpuOf(ServerView server) {
         return CpuIdentity.parse(
                 server.qemu().map(QemuInfo::cpu).orElse(CpuIdentity.DEFAULT_MODEL));
     }

@@ -93,9 +93,9 @@ public final class ResourceConflicts {
     }
 
     /** Returns another VM that uses a disk of {@code vm}. Stopped VMs are ignored. */
-    public static Optional<VmName> findVmUsingDisksOf(Vm vm, Collection<Present> vms) {
+    public static Optional<VmName> findVmUsingDisksOf(Vm vm, Collection<Present> vmStates) {
         var resources = VmResources.of(vm);
-        return vms.stream()
+        return vmStates.stream()
                 .map(VmResources::of)
                 .filter(other -> usesDiskOf(resources, other))
                 .map(other -> other.spec().name())
@@ -103,10 +103,10 @@ public final class ResourceConflicts {
     }
 
     /** Returns a warning for each stopped VM that shares a disk with this spec. */
-    public static List<String> warnings(VmSpec spec, Collection<Present> vms) {
-        return vms.stream()
+    public static List<String> warnings(VmSpec spec, Collection<Present> vmStates) {
+        return vmStates.stream()
                 .filter(Stopped.class::isInstance)
-                .map(vm -> VmResources.of(vm.vm()))
+                .map(state -> VmResources.of(state.vm()))
                 .filter(other -> usesDiskOf(VmResources.of(spec), other))
                 .map(other ->
                         "This VM uses a disk of the stopped VM '%s', which cannot start while the disk is in use"

@@ -8,10 +8,10 @@ import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.cluster.ClusterView.ServerView;
 import dev.belay.decision.server.ServerExplanation;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.spec.Placement;
 import dev.belay.model.spec.VmSpec;
@@ -23,7 +23,7 @@ import java.util.stream.Stream;
 
 /**
  * Determines which servers can start or take over a VM, and why the other servers cannot. All
- * results are based on a {@link ClusterView}, which may be slightly stale. A {@link RunRight}
+ * results are based on a {@link ClusterView}, which may be slightly stale. A {@link ReplicaId}
  * identifies a replica, which is the VM's process on one server.
  */
 public final class ServerEligibility {
@@ -48,7 +48,7 @@ public final class ServerEligibility {
      * Returns the best server that could start the VM. As a last resort, this may be a server that
      * is quarantined after repeated failures.
      */
-    public static Optional<ServerName> bestServerAllowingQuarantine(
+    public static Optional<ServerName> bestServerIncludingQuarantined(
             Vm vm, ClusterView view, List<PlacementRefusal> priorRefusals) {
         return bestServer(vm, view, priorRefusals)
                 .or(() ->
@@ -119,7 +119,7 @@ public final class ServerEligibility {
         return Optional.of(
                 new PlacementRefusal(
                         server.name(),
-                        vm.spec().isPinned()
+                        vm.spec().isPinnedByLocalDisk()
                                 ? "the VM's local disk is on %s (if you moved the disk, delete and recreate the VM)"
                                         .formatted(serverNames)
                                 : "its disk copy is outdated, and up-to-date disks are only on %s"
@@ -163,8 +163,8 @@ public final class ServerEligibility {
     private static Optional<String> terminatingReplicaObstacle(Vm vm, ServerView server) {
         return vm.terminatingReplicas().stream()
                 .filter(_ -> !vm.upToDateServers().contains(server.name()))
-                .filter(runRight ->
-                        RunRights.isHeldBy(runRight, server.name(), server.incarnation()))
+                .filter(replicaId ->
+                        ReplicaIds.isHostedBy(replicaId, server.name(), server.incarnation()))
                 .findFirst()
                 .map(_ ->
                         "the VM's previous instance is still stopping. If this persists, run belay doctor on that server");
@@ -212,13 +212,13 @@ public final class ServerEligibility {
                 : Optional.empty();
     }
 
-    public static List<PlacementRefusal> reportedRefusals(List<PlacementRefusal> refusals) {
+    public static List<PlacementRefusal> refusalsReportedByServers(List<PlacementRefusal> refusals) {
         return refusals.stream().filter(PlacementRefusal::reportedByServer).toList();
     }
 
-    public static List<PlacementRefusal> withRefusal(
+    public static List<PlacementRefusal> withReportedRefusal(
             List<PlacementRefusal> refusals, ServerName server, String reason) {
-        var result = new ArrayList<>(reportedRefusals(refusals));
+        var result = new ArrayList<>(refusalsReportedByServers(refusals));
         result.removeIf(refusal -> refusal.server().equals(server));
         result.add(new PlacementRefusal(server, reason, true));
         return result;
@@ -228,26 +228,26 @@ public final class ServerEligibility {
      * Returns whether the replica's server is unfenced and still has the same incarnation
      * (generation number). An unresponsive server counts as live, because it may recover shortly.
      */
-    public static boolean isIncarnationLive(ClusterView view, RunRight runRight) {
-        return view.server(runRight.server())
+    public static boolean isIncarnationLive(ClusterView view, ReplicaId replicaId) {
+        return view.server(replicaId.server())
                 .filter(server ->
-                        server.live() && server.incarnation().equals(runRight.incarnation()))
+                        server.live() && server.incarnation().equals(replicaId.incarnation()))
                 .isPresent();
     }
 
     /** Returns whether the journal is expected to accept a grant of this run right. */
-    public static boolean canReceiveRunRight(ClusterView view, RunRight runRight) {
-        return isIncarnationLive(view, runRight)
-                && view.server(runRight.server()).filter(server -> !server.suspect()).isPresent();
+    public static boolean isEligibleToRun(ClusterView view, ReplicaId replicaId) {
+        return isIncarnationLive(view, replicaId)
+                && view.server(replicaId.server()).filter(server -> !server.suspect()).isPresent();
     }
 
     /**
      * Returns whether the replica can be instructed to continue without its peer. Choosing an
      * unreachable replica would needlessly mark the peer's disks as outdated.
      */
-    public static boolean canGoSolo(ClusterView view, RunRight runRight) {
-        return canReceiveRunRight(view, runRight)
-                && view.server(runRight.server())
+    public static boolean canContinueWithoutPeer(ClusterView view, ReplicaId replicaId) {
+        return isEligibleToRun(view, replicaId)
+                && view.server(replicaId.server())
                         .filter(ClusterView.ServerView::reachable)
                         .isPresent();
     }
@@ -258,16 +258,16 @@ public final class ServerEligibility {
      */
     public static Optional<String> restartObstacle(VmState.Present state, ServerView server) {
         var spec = state.spec();
-        boolean holdsMemory =
+        boolean alreadyHasMemoryThere =
                 Stream.concat(
-                                RunRights.current(state).stream(),
-                                RunRights.secondary(state)
+                                ReplicaIds.current(state).stream(),
+                                ReplicaIds.secondary(state)
                                         .filter(_ -> state instanceof VmState.Lockstep)
                                         .stream())
-                        .anyMatch(runRight -> runRight.server().equals(server.name()));
+                        .anyMatch(replicaId -> replicaId.server().equals(server.name()));
         return ineligibilityReason(
                         spec.placement(),
-                        holdsMemory ? 0 : spec.memoryMiB(),
+                        alreadyHasMemoryThere ? 0 : spec.memoryMiB(),
                         server.withoutQuarantine())
                 .filter(_ -> state.vm().shouldRun());
     }

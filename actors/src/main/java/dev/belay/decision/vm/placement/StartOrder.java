@@ -1,9 +1,9 @@
 package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.cluster.ClusterView;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -17,7 +17,7 @@ import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Delays a VM's boot until its dependencies ({@link VmSpec#after}) are up. */
+/** Delays a VM's boot until its dependencies ({@link VmSpec#startAfter}) are up. */
 public final class StartOrder {
     /** Limits the wait, because a dependency may never start. */
     public static final Duration DEPENDENCY_TIMEOUT = Duration.ofMinutes(2);
@@ -32,16 +32,16 @@ public final class StartOrder {
      * VMs.
      */
     public static List<VmName> pendingDependencies(VmSpec spec, ClusterView view) {
-        return spec.after().stream()
+        return spec.startAfter().stream()
                 .filter(name ->
                         Optional.ofNullable(view.relatedVms().get(name))
-                                .filter(other -> !isUp(other, view))
+                                .filter(dependency -> !isUp(dependency, view))
                                 .isPresent())
                 .toList();
     }
 
     private static boolean isUp(ClusterView.RelatedVm vm, ClusterView view) {
-        return vm.isUp()
+        return vm.hasBooted()
                 && vm.server()
                         .flatMap(view::server)
                         .filter(ClusterView.ServerView::acceptsWork)
@@ -63,24 +63,24 @@ public final class StartOrder {
         for (var state : vms) {
             var spec = state.spec();
             if (state.vm().shouldRun()
-                    && (spec.placement().apart().isPresent()
+                    && (spec.placement().antiAffinityGroup().isPresent()
                             || dependencyNames.contains(spec.name()))) {
                 var server =
                         state instanceof VmState.Placing placing
                                 ? Optional.of(placing.candidate())
-                                : RunRights.current(state).map(RunRight::server);
+                                : ReplicaIds.current(state).map(ReplicaId::server);
                 boolean isRunning =
-                        !RunRights.isDownOrFailingOver(state)
-                                && RunRights.current(state)
-                                        .filter(runRight ->
-                                                ServerEligibility.isIncarnationLive(view, runRight))
+                        !ReplicaIds.isDownOrFailingOver(state)
+                                && ReplicaIds.current(state)
+                                        .filter(replicaId ->
+                                                ServerEligibility.isIncarnationLive(view, replicaId))
                                         .isPresent()
                                 && !(state instanceof VmState.Starting
                                         || state instanceof VmState.Stopping);
                 relatedVms.put(
                         spec.name(),
                         new ClusterView.RelatedVm(
-                                spec.placement().apart(),
+                                spec.placement().antiAffinityGroup(),
                                 server,
                                 isRunning && !isBooting.test(spec.name())));
             }
@@ -92,17 +92,17 @@ public final class StartOrder {
      * Returns a dependency cycle that this spec would create. The list begins and ends with the
      * spec's VM.
      */
-    public static Optional<List<VmName>> findCycle(VmSpec spec, Stream<VmSpec> others) {
+    public static Optional<List<VmName>> findCycle(VmSpec spec, Stream<VmSpec> otherSpecs) {
         var dependencies = new HashMap<VmName, List<VmName>>();
-        others.forEach(other -> dependencies.put(other.name(), other.after()));
-        dependencies.put(spec.name(), spec.after());
+        otherSpecs.forEach(other -> dependencies.put(other.name(), other.startAfter()));
+        dependencies.put(spec.name(), spec.startAfter());
         var reachedFrom = new HashMap<VmName, VmName>();
         var queue = new ArrayDeque<>(List.of(spec.name()));
         while (!queue.isEmpty() && !reachedFrom.containsKey(spec.name())) {
             var vm = queue.remove();
-            for (var next : dependencies.getOrDefault(vm, List.of())) {
-                if (reachedFrom.putIfAbsent(next, vm) == null) {
-                    queue.add(next);
+            for (var dependency : dependencies.getOrDefault(vm, List.of())) {
+                if (reachedFrom.putIfAbsent(dependency, vm) == null) {
+                    queue.add(dependency);
                 }
             }
         }

@@ -25,7 +25,7 @@ public final class StartReadiness {
     }
 
     /** Returns a description of changes that were made directly in libvirt, bypassing Belay. */
-    public static Optional<String> notice(VmSpec spec, ClusterView view) {
+    public static Optional<String> externalEditNotice(VmSpec spec, ClusterView view) {
         return spec.adopted().stream()
                 .flatMap(_ -> view.servers().stream())
                 .map(server -> server.missingPrerequisites().getOrDefault(spec.name(), ""))

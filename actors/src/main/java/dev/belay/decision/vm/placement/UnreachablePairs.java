@@ -2,10 +2,10 @@ package dev.belay.decision.vm.placement;
 
 import dev.belay.decision.cluster.ClusterView;
 import dev.belay.decision.server.ServerState;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Lockstep;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import java.util.Optional;
@@ -30,18 +30,18 @@ public final class UnreachablePairs {
      *     restarted
      */
     public static boolean hostsOnlyUnreachablePairs(
-            ServerState.Live server,
-            Function<VmName, VmState> vms,
-            Predicate<RunRight> isPeerUnreachable) {
+            ServerState.Live serverState,
+            Function<VmName, VmState> vmLookup,
+            Predicate<ReplicaId> isPeerUnreachable) {
         var hostedVms =
-                server.reservations().keySet().stream()
-                        .map(vms)
-                        .filter(vm -> !hostsMirrorOf(server.server(), vm))
+                serverState.reservations().keySet().stream()
+                        .map(vmLookup)
+                        .filter(vm -> !hostsMirrorOf(serverState.server(), vm))
                         .toList();
         return !hostedVms.isEmpty()
                 && hostedVms.stream()
                         .allMatch(
-                                vm -> isInUnreachablePair(server.server(), vm, isPeerUnreachable));
+                                vm -> isInUnreachablePair(serverState.server(), vm, isPeerUnreachable));
     }
 
     /**
@@ -53,25 +53,25 @@ public final class UnreachablePairs {
                 && present.vm()
                         .mirror()
                         .filter(mirror ->
-                                RunRights.isHeldBy(mirror, server.name(), server.incarnation()))
+                                ReplicaIds.isHostedBy(mirror, server.name(), server.incarnation()))
                         .isPresent();
     }
 
     private static boolean isInUnreachablePair(
-            ServerState.Server server, VmState vm, Predicate<RunRight> isPeerUnreachable) {
+            ServerState.Server server, VmState vm, Predicate<ReplicaId> isPeerUnreachable) {
         return vm instanceof Lockstep pair
                 && pair.spec().isMirrored()
                 && members(pair)
                         .anyMatch(member ->
-                                RunRights.isHeldBy(member, server.name(), server.incarnation()))
+                                ReplicaIds.isHostedBy(member, server.name(), server.incarnation()))
                 && peer(pair, server.name()).filter(isPeerUnreachable).isPresent();
     }
 
-    private static Optional<RunRight> peer(Lockstep pair, ServerName server) {
+    private static Optional<ReplicaId> peer(Lockstep pair, ServerName server) {
         return members(pair).filter(member -> !member.server().equals(server)).findFirst();
     }
 
-    private static Stream<RunRight> members(Lockstep pair) {
+    private static Stream<ReplicaId> members(Lockstep pair) {
         return Stream.of(pair.primary(), pair.secondary());
     }
 

@@ -41,7 +41,7 @@ public final class VmPriority {
      */
     public static Optional<MemoryClaim> memoryClaim(
             VmState state, Optional<DisarmPeriod> disarmPeriod) {
-        return memoryClaim(state)
+        return claimForState(state)
                 .map(claim ->
                         state instanceof Present present
                                 ? present.vm()
@@ -67,16 +67,16 @@ public final class VmPriority {
                 claim.awaitsStartOrder());
     }
 
-    private static Optional<MemoryClaim> memoryClaim(VmState state) {
+    private static Optional<MemoryClaim> claimForState(VmState state) {
         return switch (state) {
-            case Waiting s -> memoryClaim(s, refusingServers(s.refusals()));
+            case Waiting s -> claimExcluding(s, refusingServers(s.refusals()));
             // The candidate may refuse, so the VM keeps its claim on every eligible server.
-            case Placing s -> memoryClaim(s, refusingServers(s.refusals()));
-            case FailingOver s -> memoryClaim(s, List.of(s.lostReplica().server()));
+            case Placing s -> claimExcluding(s, refusingServers(s.refusals()));
+            case FailingOver s -> claimExcluding(s, List.of(s.lostReplica().server()));
             // The VM is stopping in order to restart on another server, so that memory must stay
             // free.
             case VmState.Stopping s when s.restartElsewhere() ->
-                    memoryClaim(s, List.of(s.runRight().server()));
+                    claimExcluding(s, List.of(s.replicaId().server()));
             case VmState.Absent _,
                     VmState.Stopped _,
                     VmState.Starting _,
@@ -91,12 +91,12 @@ public final class VmPriority {
         };
     }
 
-    private static Optional<MemoryClaim> memoryClaim(
+    private static Optional<MemoryClaim> claimExcluding(
             Present state, List<ServerName> excludedServers) {
         var vm = state.vm();
         var spec = vm.spec();
         boolean awaitsStartOrder =
-                !spec.after().isEmpty()
+                !spec.startAfter().isEmpty()
                         && state instanceof Waiting waiting
                         && waiting.refusals().isEmpty();
         return vm.deleting() || vm.desired() == DesiredState.STOPPED
@@ -146,7 +146,7 @@ public final class VmPriority {
      * Returns how much of the server's memory other VMs are waiting for, regardless of priority.
      */
     static int claimedMiB(VmSpec spec, ServerView server, ClusterView view) {
-        return view.claims().stream()
+        return view.memoryClaims().stream()
                 .filter(claim -> !claim.vm().equals(spec.name()))
                 .filter(claim -> !claim.excludedServers().contains(server.name()))
                 .filter(claim ->
@@ -165,7 +165,7 @@ public final class VmPriority {
             VmSpec spec, int neededMiB, ServerView server, ClusterView view) {
         int freeMiB = server.freeMiB();
         var claims =
-                view.claims().stream()
+                view.memoryClaims().stream()
                         .filter(claim -> claim.priority() > spec.priority())
                         .filter(claim -> !claim.vm().equals(spec.name()))
                         .filter(claim -> !claim.excludedServers().contains(server.name()))

@@ -49,7 +49,7 @@ public final class DiskChange {
         for (var disk : mirroredDisks(vm.spec())) {
             findMirroredDisk(newSpec, disk.name())
                     .ifPresentOrElse(
-                            newDisk -> validateModification(disk, newDisk), () -> detach(disk));
+                            updatedDisk -> validateModification(disk, updatedDisk), () -> detach(disk));
         }
         for (var disk : mirroredDisks(newSpec)) {
             if (findMirroredDisk(vm.spec(), disk.name()).isEmpty()) {
@@ -67,22 +67,22 @@ public final class DiskChange {
         return vm.withSpecAndDisks(
                 newSpec,
                 change.upToDateServers.orElse(Set.of()),
-                vm.diskHistory().withDisks(change.newDiskNames, change.orphanedDisks));
+                vm.diskHistory().withNewAndOrphanedDisks(change.newDiskNames, change.orphanedDisks));
     }
 
     /** Returns the reason why the disk change is not allowed, or empty if it is valid. */
-    public static Optional<String> validate(Vm vm, VmSpec newSpec) {
+    public static Optional<String> rejectionReason(Vm vm, VmSpec newSpec) {
         var change = new DiskChange(vm, newSpec);
         return change.rejectionReason.or(change::placementConflict);
     }
 
     /** Assigns the disks of an earlier VM to a newly created VM. */
-    public static Vm withDisksOf(Vm vm, OrphanedDisks orphaned, Optional<VmName> from) {
+    public static Vm withInheritedDisks(Vm vm, OrphanedDisks orphaned, Optional<VmName> previousOwnerName) {
         return vm.withSpecAndDisks(
                 vm.spec().withDisks(orphaned.disks()),
                 orphaned.upToDateServers(),
-                from.map(previousOwner -> vm.diskHistory().inheritingFrom(previousOwner, orphaned))
-                        .orElseGet(() -> vm.diskHistory().inheriting(orphaned)));
+                previousOwnerName.map(previousOwner -> vm.diskHistory().withDisksInheritedFrom(previousOwner, orphaned))
+                        .orElseGet(() -> vm.diskHistory().withInheritedDisks(orphaned)));
     }
 
     /**
@@ -92,7 +92,7 @@ public final class DiskChange {
     static Vm revert(Vm vm) {
         var diskHistory =
                 new DiskHistory(vm.epoch(), false)
-                        .withDisks(List.of(), orphanedDisksAfterDeletion(vm));
+                        .withNewAndOrphanedDisks(List.of(), orphanedDisksAfterDeletion(vm));
         return vm.withSpecAndDisks(vm.intent().revert().orElseThrow().spec(), Set.of(), diskHistory)
                 .withDesiredState(DesiredState.STOPPED, false);
     }
@@ -175,7 +175,7 @@ public final class DiskChange {
         var detachedDisk =
                 orphanedDisks.stream()
                         .filter(orphaned ->
-                                orphaned.detached() && vm.diskHistory().owns(orphaned.lastEpoch()))
+                                orphaned.detached() && vm.diskHistory().ownsDisksOfEpoch(orphaned.lastEpoch()))
                         .filter(orphaned -> orphaned.disks().getFirst().name().equals(disk.name()))
                         .findFirst();
         if (detachedDisk.isEmpty()) {
@@ -202,16 +202,16 @@ public final class DiskChange {
         upToDateServers = Optional.of(commonServers);
     }
 
-    private void validateModification(DiskSpec oldDisk, DiskSpec newDisk) {
-        if (vm.upToDateServers().isEmpty() || unwrittenDiskNames.contains(newDisk.name())) {
+    private void validateModification(DiskSpec oldDisk, DiskSpec updatedDisk) {
+        if (vm.upToDateServers().isEmpty() || unwrittenDiskNames.contains(updatedDisk.name())) {
             return;
         }
-        if (newDisk.sizeMiB() < oldDisk.sizeMiB()) {
+        if (updatedDisk.sizeMiB() < oldDisk.sizeMiB()) {
             reject(
                     "Disk '%s' is %d MiB and contains data, so it cannot be shrunk"
                             .formatted(oldDisk.name(), oldDisk.sizeMiB()));
         }
-        if (newDisk.path().isPresent() && !newDisk.path().equals(oldDisk.path())) {
+        if (updatedDisk.path().isPresent() && !updatedDisk.path().equals(oldDisk.path())) {
             reject(
                     "Disk '%s' contains data, so its source image cannot be changed%s. To create a new disk, use a different name; the old disk's files are kept"
                             .formatted(

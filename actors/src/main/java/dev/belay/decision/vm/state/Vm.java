@@ -8,7 +8,7 @@ import dev.belay.decision.SyncStage;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import dev.belay.model.spec.ProtectionLevel;
@@ -26,7 +26,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * The data that a VM has in every {@link VmState}. A {@link RunRight} identifies a replica, which
+ * The data that a VM has in every {@link VmState}. A {@link ReplicaId} identifies a replica, which
  * is the VM's process on one server. A second server may hold a lockstep secondary (a live copy of
  * the guest) or a mirror (a copy of only the disks).
  *
@@ -67,7 +67,7 @@ public record Vm(
      * What the user has requested for the VM.
      *
      * @param migrationTarget the server to migrate to; cleared when the VM arrives there or stops
-     * @param growing whether the running replica may still have to enlarge its disks to the sizes
+     * @param resizingDisks whether the running replica may still have to enlarge its disks to the sizes
      *     in {@code spec}
      */
     @RecordBuilder
@@ -76,7 +76,7 @@ public record Vm(
             DesiredState desired,
             boolean deleting,
             @WireName("place") Optional<ServerName> migrationTarget,
-            boolean growing,
+            @WireName("growing") boolean resizingDisks,
             Optional<Revert> revert)
             implements VmIntentBuilder.With {
         public Intent(
@@ -149,9 +149,9 @@ public record Vm(
      */
     @RecordBuilder
     public record PeerState(
-            @WireName("pursuit") SecondarySearch secondarySearch,
-            Optional<RunRight> mirror,
-            @WireName("ending") List<RunRight> terminatingReplicas)
+            @WireName("pursuit") PairingAttempts pairingAttempts,
+            Optional<ReplicaId> mirror,
+            @WireName("ending") List<ReplicaId> terminatingReplicas)
             implements VmPeerStateBuilder.With {
         public PeerState {
             terminatingReplicas = List.copyOf(terminatingReplicas);
@@ -168,10 +168,10 @@ public record Vm(
      *     a while before the count is reset
      * @param refusals why each server refused at the last attempt
      */
-    public record SecondarySearch(int failures, List<PlacementRefusal> refusals) {
-        public static final SecondarySearch NONE = new SecondarySearch(0, List.of());
+    public record PairingAttempts(int failures, List<PlacementRefusal> refusals) {
+        public static final PairingAttempts NONE = new PairingAttempts(0, List.of());
 
-        public SecondarySearch {
+        public PairingAttempts {
             refusals = List.copyOf(refusals);
         }
     }
@@ -198,8 +198,8 @@ public record Vm(
                 new FailureHistory(0, 0, Optional.empty(), List.of()),
                 new DiskState(
                         Set.of(),
-                        new DiskHistory(lastEpoch, false).withDisks(List.of(), orphanedDisks)),
-                new PeerState(SecondarySearch.NONE, Optional.empty(), List.of()),
+                        new DiskHistory(lastEpoch, false).withNewAndOrphanedDisks(List.of(), orphanedDisks)),
+                new PeerState(PairingAttempts.NONE, Optional.empty(), List.of()),
                 Optional.empty());
     }
 
@@ -221,7 +221,7 @@ public record Vm(
         return intent.migrationTarget();
     }
 
-    public int failures() {
+    public int consecutiveFailures() {
         return failureHistory.failures();
     }
 
@@ -233,7 +233,7 @@ public record Vm(
         return failureHistory.failover();
     }
 
-    public List<Failover> reports() {
+    public List<Failover> failoverReports() {
         return failureHistory.reports();
     }
 
@@ -245,15 +245,15 @@ public record Vm(
         return diskState.diskHistory();
     }
 
-    public SecondarySearch secondarySearch() {
-        return peerState.secondarySearch();
+    public PairingAttempts pairingAttempts() {
+        return peerState.pairingAttempts();
     }
 
-    public Optional<RunRight> mirror() {
+    public Optional<ReplicaId> mirror() {
         return peerState.mirror();
     }
 
-    public List<RunRight> terminatingReplicas() {
+    public List<ReplicaId> terminatingReplicas() {
         return peerState.terminatingReplicas();
     }
 
@@ -272,12 +272,12 @@ public record Vm(
      * Returns whether the disks are being enlarged. During that time, the VM drops its second disk
      * copy and gets no replacement (safety.md 30).
      */
-    public boolean isGrowing() {
-        return intent.growing();
+    public boolean isResizingDisks() {
+        return intent.resizingDisks();
     }
 
-    Vm withGrowing(boolean growing) {
-        return withIntent(intent.withGrowing(growing));
+    Vm withResizingDisks(boolean resizingDisks) {
+        return withIntent(intent.withResizingDisks(resizingDisks));
     }
 
     Vm withMigrationTarget(Optional<ServerName> migrationTarget) {
@@ -293,7 +293,7 @@ public record Vm(
         return shouldRun()
                 && spec().level() != ProtectionLevel.SYSTEM
                 && spec().isMirrored()
-                && !spec().isPinned();
+                && !spec().isPinnedByLocalDisk();
     }
 
     /** Returns the role of the second server at the VM's protection level. */
@@ -321,9 +321,9 @@ public record Vm(
         return spec().bootOnce().isEmpty() ? this : withSpec(spec().withBootOnce(Optional.empty()));
     }
 
-    public Vm with(ProtectionLevel level) {
+    public Vm withLevel(ProtectionLevel level) {
         return assumingLevel(level)
-                .withPeerState(peerState.withSecondarySearch(SecondarySearch.NONE));
+                .withPeerState(peerState.withPairingAttempts(PairingAttempts.NONE));
     }
 
     /**
@@ -340,42 +340,42 @@ public record Vm(
                         desired,
                         deleting,
                         Optional.empty(),
-                        isGrowing(),
+                        isResizingDisks(),
                         Optional.empty()));
     }
 
     // --- Epoch, failures and failovers ---
 
-    public Vm with(Epoch grantedEpoch) {
+    public Vm withGrantedEpoch(Epoch grantedEpoch) {
         return withEpoch(grantedEpoch);
     }
 
-    public Vm withFailures(int consecutiveFailures) {
+    public Vm withConsecutiveFailures(int consecutiveFailures) {
         return withFailureHistory(failureHistory.withFailures(consecutiveFailures));
     }
 
     public Vm withFailover(Failover failover) {
         return withFailureHistory(
                 new FailureHistory(
-                        failures(),
+                        consecutiveFailures(),
                         Math.max(failoverCount(), failover.number()),
                         Optional.of(failover),
-                        reports()));
+                        failoverReports()));
     }
 
     Vm withCompletedFailover(Failover report) {
-        var allReports = new ArrayList<>(reports());
+        var allReports = new ArrayList<>(failoverReports());
         allReports.add(report);
         var recentReports =
                 allReports.subList(
                         Math.max(0, allReports.size() - MAX_FAILOVER_REPORTS), allReports.size());
         return withFailureHistory(
-                new FailureHistory(failures(), failoverCount(), Optional.empty(), recentReports));
+                new FailureHistory(consecutiveFailures(), failoverCount(), Optional.empty(), recentReports));
     }
 
     // --- Disks ---
 
-    public Vm withRunRecorded() {
+    public Vm withGuestRunRecorded() {
         return withDiskState(diskState.withDiskHistory(diskHistory().withRunRecorded()));
     }
 
@@ -383,7 +383,7 @@ public record Vm(
     public Vm withUpToDateDisksOn(ServerName... servers) {
         var upToDateServers = new TreeSet<>(Comparator.comparing(ServerName::value));
         upToDateServers.addAll(List.of(servers));
-        mirror().map(RunRight::server).ifPresent(upToDateServers::add);
+        mirror().map(ReplicaId::server).ifPresent(upToDateServers::add);
         return spec().hasPersistentLocalDisks() ? withUpToDateServers(upToDateServers) : this;
     }
 
@@ -391,11 +391,11 @@ public record Vm(
         return withDiskState(diskState.withUpToDateServers(upToDateServers));
     }
 
-    public boolean isUpToDateOnlyOn(ServerName server) {
+    public boolean hasUpToDateDisksOnlyOn(ServerName server) {
         return upToDateServers().equals(Set.of(server));
     }
 
-    public Vm withMirror(RunRight mirror) {
+    public Vm withMirror(ReplicaId mirror) {
         return withPeerState(peerState.withMirror(Optional.of(mirror)));
     }
 
@@ -404,11 +404,11 @@ public record Vm(
      * happens after the local disks miss a write, which leaves the mirror with the only up-to-date
      * copy.
      */
-    public Optional<RunRight> diskLender() {
-        return mirror().filter(mirror -> isUpToDateOnlyOn(mirror.server()));
+    public Optional<ReplicaId> diskLender() {
+        return mirror().filter(mirror -> hasUpToDateDisksOnlyOn(mirror.server()));
     }
 
-    Vm withDisksBorrowedFrom(RunRight mirror) {
+    Vm withDisksBorrowedFrom(ReplicaId mirror) {
         return withUpToDateServers(Set.of(mirror.server())).withMirror(mirror);
     }
 
@@ -429,27 +429,27 @@ public record Vm(
 
     // --- Second server ---
 
-    public Vm withTerminatingReplica(RunRight runRight) {
-        return terminatingReplicas().contains(runRight)
+    public Vm withTerminatingReplica(ReplicaId replicaId) {
+        return terminatingReplicas().contains(replicaId)
                 ? this
                 : withTerminatingReplicas(
-                        Stream.concat(terminatingReplicas().stream(), Stream.of(runRight))
+                        Stream.concat(terminatingReplicas().stream(), Stream.of(replicaId))
                                 .toList());
     }
 
-    Vm withoutTerminatingReplica(RunRight runRight) {
+    Vm withoutTerminatingReplica(ReplicaId replicaId) {
         return withTerminatingReplicas(
                 terminatingReplicas().stream()
-                        .filter(replica -> !replica.equals(runRight))
+                        .filter(replica -> !replica.equals(replicaId))
                         .toList());
     }
 
-    private Vm withTerminatingReplicas(List<RunRight> replicas) {
+    private Vm withTerminatingReplicas(List<ReplicaId> replicas) {
         return withPeerState(peerState.withTerminatingReplicas(replicas));
     }
 
-    public Vm withSecondarySearch(int consecutiveFailures, List<PlacementRefusal> refusals) {
+    public Vm withPairingAttempts(int consecutiveFailures, List<PlacementRefusal> refusals) {
         return withPeerState(
-                peerState.withSecondarySearch(new SecondarySearch(consecutiveFailures, refusals)));
+                peerState.withPairingAttempts(new PairingAttempts(consecutiveFailures, refusals)));
     }
 }

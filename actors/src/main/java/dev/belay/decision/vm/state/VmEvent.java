@@ -11,7 +11,7 @@ import dev.belay.model.Epoch;
 import dev.belay.model.GuardedEvent;
 import dev.belay.model.JournalEvent;
 import dev.belay.model.JournalGuard;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The events of a VM's event-sourced entity. A {@link RunRight} identifies a replica, which is the
+ * The events of a VM's event-sourced entity. A {@link ReplicaId} identifies a replica, which is the
  * VM's process on one server. The primary replica may be paired with a lockstep secondary (a live
  * copy of the guest) or a mirror (a copy of only the disks). When a pair splits, the winner
  * continues alone ("solo") and the loser is terminated.
@@ -97,11 +97,11 @@ public sealed interface VmEvent extends JournalEvent {
      * test-and-set that prevents the VM from running twice.
      */
     @WireName("RightGranted")
-    record RunRightGranted(Instant at, @WireName("right") RunRight runRight)
+    record StartGranted(Instant at, @WireName("right") ReplicaId replicaId)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
-            return List.of(new JournalGuard.Grants(runRight.server(), runRight.incarnation()));
+            return List.of(new JournalGuard.Grants(replicaId.server(), replicaId.incarnation()));
         }
     }
 
@@ -138,7 +138,7 @@ public sealed interface VmEvent extends JournalEvent {
     /**
      * A second server was granted a run right. Its replica is unusable until the sync completes.
      */
-    record PairGranted(Instant at, RunRight primary, RunRight secondary)
+    record PairGranted(Instant at, ReplicaId primary, ReplicaId secondary)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -147,11 +147,11 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     @WireName("RaiseProgressed")
-    record SyncProgressed(Instant at, RunRight secondary, SyncStage stage, int percent)
+    record SyncProgressed(Instant at, ReplicaId secondary, SyncStage stage, int percent)
             implements VmEvent {}
 
     /** From now on, both servers have all guest state that clients have observed. */
-    record LockstepReached(Instant at, RunRight primary, RunRight secondary)
+    record LockstepReached(Instant at, ReplicaId primary, ReplicaId secondary)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -162,23 +162,23 @@ public sealed interface VmEvent extends JournalEvent {
     /**
      * A pair was abandoned before its sync completed, and the secondary must be terminated.
      *
-     * @param skipSolo true if the primary is already standalone or is also being terminated, so
+     * @param skipGoSolo true if the primary is already standalone or is also being terminated, so
      *     that it need not be told to continue alone
      */
     @WireName("PairEnded")
     record PairAborted(
             Instant at,
-            RunRight primary,
-            RunRight secondary,
+            ReplicaId primary,
+            ReplicaId secondary,
             @WireName("why") String reason,
-            @WireName("plain") boolean skipSolo)
+            @WireName("plain") boolean skipGoSolo)
             implements VmEvent {}
 
     /**
      * The mirror's disk copy is up to date. From now on, a write is acknowledged only after it has
      * reached both copies (safety.md 2).
      */
-    record MirrorReached(Instant at, RunRight primary, @WireName("holder") RunRight mirror)
+    record MirrorReached(Instant at, ReplicaId primary, @WireName("holder") ReplicaId mirror)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -193,8 +193,8 @@ public sealed interface VmEvent extends JournalEvent {
     @WireName("OwnDiskLeft")
     record LocalDisksOutdated(
             Instant at,
-            RunRight primary,
-            @WireName("holder") RunRight mirror,
+            ReplicaId primary,
+            @WireName("holder") ReplicaId mirror,
             @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
         @Override
@@ -206,8 +206,8 @@ public sealed interface VmEvent extends JournalEvent {
     /** The primary has stopped writing. Both copies contain all acknowledged writes. */
     record MirrorEnded(
             Instant at,
-            RunRight primary,
-            @WireName("holder") RunRight mirror,
+            ReplicaId primary,
+            @WireName("holder") ReplicaId mirror,
             @WireName("why") String reason)
             implements VmEvent {}
 
@@ -215,7 +215,7 @@ public sealed interface VmEvent extends JournalEvent {
      * The winner continues without its lockstep peer or mirror, and now has the only up-to-date
      * disks. The loser never runs again (safety.md 5).
      */
-    record SoloGranted(Instant at, RunRight winner, RunRight loser, @WireName("why") String reason)
+    record SoloGranted(Instant at, ReplicaId winner, ReplicaId loser, @WireName("why") String reason)
             implements VmEvent, GuardedEvent {
         @Override
         public List<JournalGuard> guards() {
@@ -223,27 +223,27 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    record SoloReached(Instant at, RunRight winner) implements VmEvent {}
+    record SoloReached(Instant at, ReplicaId winner) implements VmEvent {}
 
     /**
      * Both servers of a pair were lost. The secondary is abandoned, and the VM restarts from either
      * disk copy once the primary is proved to have terminated.
      */
     record PairLost(
-            Instant at, RunRight primary, RunRight secondary, @WireName("why") String reason)
+            Instant at, ReplicaId primary, ReplicaId secondary, @WireName("why") String reason)
             implements VmEvent {}
 
     /** A replica has terminated after it was dropped from its pair. */
     record LoserEnded(
-            Instant at, @WireName("right") RunRight runRight, @WireName("why") String reason)
+            Instant at, @WireName("right") ReplicaId replicaId, @WireName("why") String reason)
             implements VmEvent {}
 
-    record VmStarted(Instant at, @WireName("right") RunRight runRight, String detail)
+    record VmStarted(Instant at, @WireName("right") ReplicaId replicaId, String detail)
             implements VmEvent {}
 
     record StopBegan(
             Instant at,
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             boolean kill,
             @WireName("elsewhere") boolean restartElsewhere,
             @WireName("why") String reason)
@@ -252,31 +252,31 @@ public sealed interface VmEvent extends JournalEvent {
     /**
      * The replica has terminated.
      *
-     * @param failed whether the termination was unintended
+     * @param unintended whether the termination was unintended
      */
     record ReplicaEnded(
             Instant at,
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             @WireName("why") String reason,
-            boolean failed)
+            @WireName("failed") boolean unintended)
             implements VmEvent {}
 
     /**
      * The replica terminated before its guest ran, so the set of up-to-date disk copies is
      * unchanged.
      *
-     * @param failed whether the termination was unintended
+     * @param unintended whether the termination was unintended
      */
     record StartFailed(
             Instant at,
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             @WireName("why") String reason,
-            boolean failed)
+            @WireName("failed") boolean unintended)
             implements VmEvent {}
 
     /** The guest powered itself off, and the VM stays stopped. */
     @WireName("GuestSwitchedOff")
-    record GuestPoweredOff(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
+    record GuestPoweredOff(Instant at, @WireName("right") ReplicaId replicaId) implements VmEvent {}
 
     /**
      * The guest is running but unusable, or is paused and waiting.
@@ -285,15 +285,15 @@ public sealed interface VmEvent extends JournalEvent {
      */
     @WireName("TroubleBegan")
     record ProblemBegan(
-            Instant at, @WireName("right") RunRight runRight, @WireName("what") String description)
+            Instant at, @WireName("right") ReplicaId replicaId, @WireName("what") String description)
             implements VmEvent {}
 
     /** The guest has recovered. */
     @WireName("TroubleEnded")
-    record ProblemEnded(Instant at, @WireName("right") RunRight runRight) implements VmEvent {}
+    record ProblemEnded(Instant at, @WireName("right") ReplicaId replicaId) implements VmEvent {}
 
     record BackOffBegan(
-            Instant at, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay)
+            Instant at, @WireName("last") ReplicaId lastReplicaId, @WireName("pause") Duration delay)
             implements VmEvent {}
 
     /** The VM has run long enough for its count of consecutive failures to be reset. */
@@ -304,8 +304,8 @@ public sealed interface VmEvent extends JournalEvent {
             Instant at,
             int number,
             String cause,
-            @WireName("lost") RunRight lostReplica,
-            boolean fencing)
+            @WireName("lost") ReplicaId lostReplica,
+            @WireName("fencing") boolean needsFencing)
             implements VmEvent {}
 
     record FailoverAdvanced(Instant at, List<Step> steps) implements VmEvent {
@@ -315,7 +315,7 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /** Fencing has proved that the lost replica is no longer running. */
-    record LossProved(Instant at, @WireName("lost") RunRight lostReplica, FencingProof proof)
+    record LossProved(Instant at, @WireName("lost") ReplicaId lostReplica, FencingProof proof)
             implements VmEvent {}
 
     record FailoverEnded(Instant at, Failover report) implements VmEvent {}
@@ -324,7 +324,7 @@ public sealed interface VmEvent extends JournalEvent {
 
     record VmDeleted(Instant at, @WireName("last") Epoch lastEpoch) implements VmEvent {}
 
-    private static JournalGuard grantGuard(RunRight runRight) {
-        return new JournalGuard.Grants(runRight.server(), runRight.incarnation());
+    private static JournalGuard grantGuard(ReplicaId replicaId) {
+        return new JournalGuard.Grants(replicaId.server(), replicaId.incarnation());
     }
 }

@@ -20,7 +20,7 @@ import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -62,17 +62,17 @@ public final class VmEventHandler {
         if (!(state instanceof Present present)) {
             throw corruptHistory(state, event);
         }
-        return withoutOrphanedJobs(clearFinishedMigration(applyToExistingVm(present, event)));
+        return withoutStaleDiskJobs(clearFinishedMigration(applyToExistingVm(present, event)));
     }
 
     /** Removes the jobs whose replica is no longer in service. */
-    private static VmState withoutOrphanedJobs(VmState state) {
+    private static VmState withoutStaleDiskJobs(VmState state) {
         return state instanceof Present present && !present.vm().jobs().isEmpty()
-                ? retainJobs(present, job -> RunRights.isInService(present, job.replica()))
+                ? retainDiskJobs(present, job -> ReplicaIds.isInService(present, job.replica()))
                 : state;
     }
 
-    private static VmState retainJobs(Present state, Predicate<DiskJob> filter) {
+    private static VmState retainDiskJobs(Present state, Predicate<DiskJob> filter) {
         return withVm(
                 state, state.vm().withJobs(state.vm().jobs().stream().filter(filter).toList()));
     }
@@ -85,9 +85,9 @@ public final class VmEventHandler {
         boolean isMigrationPending =
                 switch (present) {
                     case Running _, Pairing _, Syncing _, Lockstep _, GoingSolo _ ->
-                            RunRights.current(present)
-                                    .filter(runRight ->
-                                            present.vm().shouldMigrateFrom(runRight.server()))
+                            ReplicaIds.current(present)
+                                    .filter(replicaId ->
+                                            present.vm().shouldMigrateFrom(replicaId.server()))
                                     .isPresent();
                     case Stopped _,
                             Waiting _,
@@ -107,11 +107,11 @@ public final class VmEventHandler {
         var vm = state.vm();
         return switch (event) {
             case VmEvent.VmCreated _ -> throw corruptHistory(state, event);
-            case VmEvent.DisksInherited(_, var orphanedDisks, var from) ->
+            case VmEvent.DisksInherited(_, var orphanedDisks, var renamedFrom) ->
                     withVm(
                             state,
                             DiskChange.apply(
-                                    DiskChange.withDisksOf(vm, orphanedDisks, from), vm.spec()));
+                                    DiskChange.withInheritedDisks(vm, orphanedDisks, renamedFrom), vm.spec()));
             case VmEvent.SpecChanged(_, var spec) -> withVm(state, DiskChange.apply(vm, spec));
             case VmEvent.DesiredStateChanged(_, var desired, var deleting) -> {
                 var updatedVm =
@@ -126,48 +126,48 @@ public final class VmEventHandler {
                     withVm(
                             state,
                             to.isPresent()
-                                    ? vm.withMigrationTarget(to).withSecondarySearch(0, List.of())
+                                    ? vm.withMigrationTarget(to).withPairingAttempts(0, List.of())
                                     : vm.withMigrationTarget(to));
             // Abandon any pending pairing, because it was requested for the old protection level.
             case VmEvent.LevelChanged(_, var level) ->
                     state instanceof Pairing pairing
-                            ? new Running(vm.with(level), pairing.runRight())
-                            : withVm(state, vm.with(level));
-            case VmEvent.RevertRequested(_, var spec, var start) ->
+                            ? new Running(vm.withLevel(level), pairing.replicaId())
+                            : withVm(state, vm.withLevel(level));
+            case VmEvent.RevertRequested(_, var spec, var startAfterRevert) ->
                     withVm(
                             state,
                             vm.withIntent(
                                     vm.intent()
-                                            .withRevert(Optional.of(new Vm.Revert(spec, start)))));
+                                            .withRevert(Optional.of(new Vm.Revert(spec, startAfterRevert)))));
             case VmEvent.VmReverted _ -> withVm(state, DiskChange.revert(vm));
             case VmEvent.DiskJobBegan(_, var job) ->
                     withVm(
                             state,
                             vm.withJobs(
                                     Stream.concat(vm.jobs().stream(), Stream.of(job)).toList()));
-            case VmEvent.DiskJobEnded(_, var job) -> retainJobs(state, other -> !other.equals(job));
-            case VmEvent.DiskGrowthBegan _ -> withVm(state, vm.withGrowing(true));
-            case VmEvent.DiskGrowthEnded _ -> withVm(state, vm.withGrowing(false));
+            case VmEvent.DiskJobEnded(_, var job) -> retainDiskJobs(state, other -> !other.equals(job));
+            case VmEvent.DiskGrowthBegan _ -> withVm(state, vm.withResizingDisks(true));
+            case VmEvent.DiskGrowthEnded _ -> withVm(state, vm.withResizingDisks(false));
             case VmEvent.PlacementTried(_, var candidate, var refusals) ->
                     new Placing(vm, candidate, refusals);
             case VmEvent.NoServerFound(_, var refusals) -> new Waiting(vm, refusals);
             // Do not mark any disk copy as outdated yet, because the guest may never start
             // (safety.md 20).
-            case VmEvent.RunRightGranted(_, var runRight) ->
-                    new Starting(vm.with(runRight.epoch()).withProblem(Optional.empty()), runRight);
-            case VmEvent.VmStarted(_, var runRight, _) ->
+            case VmEvent.StartGranted(_, var replicaId) ->
+                    new Starting(vm.withGrantedEpoch(replicaId.epoch()).withProblem(Optional.empty()), replicaId);
+            case VmEvent.VmStarted(_, var replicaId, _) ->
                     new Running(
                             capPairingFailures(
-                                    vm.withRunRecorded()
+                                    vm.withGuestRunRecorded()
                                             .withoutBootOnce()
-                                            .withGrowing(false)
-                                            .withUpToDateDisksOn(runRight.server())),
-                            runRight);
-            case VmEvent.StopBegan(_, var runRight, var kill, var restartElsewhere, _) ->
-                    new Stopping(vm, runRight, kill, restartElsewhere);
-            case VmEvent.ReplicaEnded(var at, var runRight, var reason, var failed) ->
+                                            .withResizingDisks(false)
+                                            .withUpToDateDisksOn(replicaId.server())),
+                            replicaId);
+            case VmEvent.StopBegan(_, var replicaId, var kill, var restartElsewhere, _) ->
+                    new Stopping(vm, replicaId, kill, restartElsewhere);
+            case VmEvent.ReplicaEnded(var at, var replicaId, var reason, var failed) ->
                     afterReplicaEnded(
-                            vm.withPossibleWritesOn(runRight.server()), at, reason, failed);
+                            vm.withPossibleWritesOn(replicaId.server()), at, reason, failed);
             case VmEvent.StartFailed(var at, _, var reason, var failed) ->
                     afterReplicaEnded(vm, at, reason, failed);
             case VmEvent.GuestPoweredOff(var at, _) ->
@@ -185,14 +185,14 @@ public final class VmEventHandler {
                             state instanceof Lockstep
                                             || hasEpoch(vm.mirror(), epoch)
                                             || (vm.mirror().isEmpty() && !vm.needsSecondServer())
-                                    ? vm.withFailures(0).withSecondarySearch(0, List.of())
-                                    : vm.withFailures(0));
+                                    ? vm.withConsecutiveFailures(0).withPairingAttempts(0, List.of())
+                                    : vm.withConsecutiveFailures(0));
             case VmEvent.FailoverBegan(
                             var at,
                             var number,
                             var cause,
                             var lostReplica,
-                            var fencing) -> {
+                            var requiresFencing) -> {
                 var failover =
                         vm.failover()
                                 .map(existing ->
@@ -209,8 +209,8 @@ public final class VmEventHandler {
                                                 Optional.empty(),
                                                 List.of()));
                 var updatedVm =
-                        recordPossibleWrites(state, fencing, lostReplica).withFailover(failover);
-                yield fencing ? new FailingOver(updatedVm, lostReplica) : withVm(state, updatedVm);
+                        recordPossibleWrites(state, requiresFencing, lostReplica).withFailover(failover);
+                yield requiresFencing ? new FailingOver(updatedVm, lostReplica) : withVm(state, updatedVm);
             }
             case VmEvent.FailoverAdvanced(_, var steps) ->
                     withVm(
@@ -224,7 +224,7 @@ public final class VmEventHandler {
                     withVm(state, vm.withCompletedFailover(report));
             case VmEvent.VmStopped _ ->
                     new Stopped(
-                            vm.withoutBootOnce().withFailures(0).withSecondarySearch(0, List.of()));
+                            vm.withoutBootOnce().withConsecutiveFailures(0).withPairingAttempts(0, List.of()));
             case VmEvent.VmDeleted(_, var last) ->
                     new Absent(last, DiskChange.orphanedDisksAfterDeletion(vm));
             case VmEvent.PairingTried _,
@@ -244,14 +244,14 @@ public final class VmEventHandler {
         };
     }
 
-    private static boolean hasEpoch(Optional<RunRight> runRight, Epoch epoch) {
-        return runRight.filter(replica -> replica.epoch().equals(epoch)).isPresent();
+    private static boolean hasEpoch(Optional<ReplicaId> replicaId, Epoch epoch) {
+        return replicaId.filter(replica -> replica.epoch().equals(epoch)).isPresent();
     }
 
     private static Waiting afterReplicaEnded(Vm vm, Instant at, String reason, boolean failed) {
         return new Waiting(
                 failed
-                        ? vm.withFailures(vm.failures() + 1)
+                        ? vm.withConsecutiveFailures(vm.consecutiveFailures() + 1)
                                 .withProblem(Optional.of(new Problem(at, reason)))
                         : vm,
                 List.of());
@@ -262,12 +262,12 @@ public final class VmEventHandler {
      * start. This also records the server of a local disk, because snapshots from earlier versions
      * lack that information.
      */
-    private static Vm recordPossibleWrites(Present state, boolean fencing, RunRight lostReplica) {
+    private static Vm recordPossibleWrites(Present state, boolean requiresFencing, ReplicaId lostReplica) {
         boolean isDiskLocationUncertain =
                 state instanceof Starting
                         || state instanceof Stopping
                         || state.vm().upToDateServers().isEmpty();
-        return fencing && isDiskLocationUncertain
+        return requiresFencing && isDiskLocationUncertain
                 ? state.vm().withPossibleWritesOn(lostReplica.server())
                 : state.vm();
     }
@@ -284,15 +284,15 @@ public final class VmEventHandler {
                             firstStageOverride.orElse(vm.firstSyncStage()));
             case VmEvent.NoPeerFound(_, var refusals) ->
                     new Running(
-                            vm.withSecondarySearch(vm.secondarySearch().failures(), refusals),
+                            vm.withPairingAttempts(vm.pairingAttempts().failures(), refusals),
                             requireRunningReplica(state, event));
             case VmEvent.PairGranted(_, var primary, var secondary) ->
                     new Syncing(
                             state instanceof Pairing s
-                                    ? vm.with(secondary.epoch())
-                                            .withSecondarySearch(
-                                                    vm.secondarySearch().failures(), s.refusals())
-                                    : vm.with(secondary.epoch()),
+                                    ? vm.withGrantedEpoch(secondary.epoch())
+                                            .withPairingAttempts(
+                                                    vm.pairingAttempts().failures(), s.refusals())
+                                    : vm.withGrantedEpoch(secondary.epoch()),
                             primary,
                             secondary,
                             state instanceof Pairing s
@@ -307,13 +307,13 @@ public final class VmEventHandler {
                             : state;
             case VmEvent.LockstepReached(_, var primary, var secondary) ->
                     new Lockstep(
-                            countLockstepAttempt(
+                            countLockstepAsFailureUntilStable(
                                     vm.withUpToDateDisksOn(primary.server(), secondary.server())),
                             primary,
                             secondary);
             case VmEvent.MirrorReached(_, var primary, var mirror) ->
                     new Running(
-                            countMirrorAttempt(
+                            countMirrorAsFailureUntilStable(
                                     vm.withMirror(mirror).withUpToDateDisksOn(primary.server())),
                             primary);
             case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
@@ -331,19 +331,19 @@ public final class VmEventHandler {
             case VmEvent.PairAborted(_, var primary, var secondary, var reason, _)
                     when hasEpoch(vm.diskLender(), secondary.epoch()) ->
                     new Running(
-                            vm.withSecondarySearch(
-                                    vm.secondarySearch().failures() + 1,
+                            vm.withPairingAttempts(
+                                    vm.pairingAttempts().failures() + 1,
                                     List.of(
                                             new PlacementRefusal(
                                                     secondary.server(), reason, true))),
                             primary);
             case VmEvent.PairAborted(_, var primary, var secondary, var reason, var skipSolo) -> {
-                var refusals = new ArrayList<>(vm.secondarySearch().refusals());
+                var refusals = new ArrayList<>(vm.pairingAttempts().refusals());
                 refusals.removeIf(refusal -> refusal.server().equals(secondary.server()));
                 refusals.add(new PlacementRefusal(secondary.server(), reason, true));
                 var updatedVm =
                         vm.withTerminatingReplica(secondary)
-                                .withSecondarySearch(vm.secondarySearch().failures() + 1, refusals);
+                                .withPairingAttempts(vm.pairingAttempts().failures() + 1, refusals);
                 yield skipSolo
                         ? new Running(updatedVm, primary)
                         : new GoingSolo(updatedVm, primary, secondary);
@@ -351,7 +351,7 @@ public final class VmEventHandler {
             case VmEvent.SoloGranted(_, var winner, var loser, _) ->
                     new GoingSolo(
                             // A completed migration ends the search for a second server.
-                            (state instanceof Syncing ? vm.withSecondarySearch(0, List.of()) : vm)
+                            (state instanceof Syncing ? vm.withPairingAttempts(0, List.of()) : vm)
                                     .withoutMirror()
                                     .withUpToDateDisksOn(winner.server())
                                     .withTerminatingReplica(loser),
@@ -360,8 +360,8 @@ public final class VmEventHandler {
             case VmEvent.SoloReached(_, var winner) -> new Running(vm, winner);
             case VmEvent.PairLost(_, var primary, var secondary, _) ->
                     new Running(vm.withTerminatingReplica(secondary), primary);
-            case VmEvent.LoserEnded(_, var runRight, _) ->
-                    withVm(state, vm.withoutTerminatingReplica(runRight));
+            case VmEvent.LoserEnded(_, var replicaId, _) ->
+                    withVm(state, vm.withoutTerminatingReplica(replicaId));
             default -> throw corruptHistory(state, event);
         };
     }
@@ -371,9 +371,9 @@ public final class VmEventHandler {
      * least once more.
      */
     private static Vm capPairingFailures(Vm vm) {
-        var search = vm.secondarySearch();
-        return search.failures() > MAX_CARRIED_OVER_FAILURES
-                ? vm.withSecondarySearch(MAX_CARRIED_OVER_FAILURES, search.refusals())
+        var attempts = vm.pairingAttempts();
+        return attempts.failures() > MAX_CARRIED_OVER_FAILURES
+                ? vm.withPairingAttempts(MAX_CARRIED_OVER_FAILURES, attempts.refusals())
                 : vm;
     }
 
@@ -382,28 +382,28 @@ public final class VmEventHandler {
      * that a pair that keeps splitting is retried with a backoff. The count is capped, because a VM
      * that reached lockstep once is likely to reach it again.
      */
-    private static Vm countLockstepAttempt(Vm vm) {
-        return vm.withSecondarySearch(
-                Math.min(vm.secondarySearch().failures() + 1, MAX_CARRIED_OVER_FAILURES),
+    private static Vm countLockstepAsFailureUntilStable(Vm vm) {
+        return vm.withPairingAttempts(
+                Math.min(vm.pairingAttempts().failures() + 1, MAX_CARRIED_OVER_FAILURES),
                 List.of());
     }
 
     /**
-     * Counts a new mirror as a failed pairing, as {@link #countLockstepAttempt} does. The cap never
+     * Counts a new mirror as a failed pairing, as {@link #countLockstepAsFailureUntilStable} does. The cap never
      * lowers the count here, because a working mirror does not show that lockstep would succeed.
      */
-    private static Vm countMirrorAttempt(Vm vm) {
-        return vm.withSecondarySearch(
+    private static Vm countMirrorAsFailureUntilStable(Vm vm) {
+        return vm.withPairingAttempts(
                 Math.max(
-                        vm.secondarySearch().failures(),
-                        countLockstepAttempt(vm).secondarySearch().failures()),
+                        vm.pairingAttempts().failures(),
+                        countLockstepAsFailureUntilStable(vm).pairingAttempts().failures()),
                 List.of());
     }
 
-    private static RunRight requireRunningReplica(Present state, VmEvent event) {
+    private static ReplicaId requireRunningReplica(Present state, VmEvent event) {
         return switch (state) {
-            case Running s -> s.runRight();
-            case Pairing s -> s.runRight();
+            case Running s -> s.replicaId();
+            case Pairing s -> s.replicaId();
             default -> throw corruptHistory(state, event);
         };
     }
@@ -413,16 +413,16 @@ public final class VmEventHandler {
             case Stopped _ -> new Stopped(vm);
             case Waiting s -> new Waiting(vm, s.refusals());
             case Placing s -> new Placing(vm, s.candidate(), s.refusals());
-            case Starting s -> new Starting(vm, s.runRight());
-            case Running s -> new Running(vm, s.runRight());
+            case Starting s -> new Starting(vm, s.replicaId());
+            case Running s -> new Running(vm, s.replicaId());
             case Pairing s ->
-                    new Pairing(vm, s.runRight(), s.candidate(), s.refusals(), s.firstStage());
+                    new Pairing(vm, s.replicaId(), s.candidate(), s.refusals(), s.firstStage());
             case Syncing s -> new Syncing(vm, s.primary(), s.secondary(), s.stage(), s.percent());
             case Lockstep s -> new Lockstep(vm, s.primary(), s.secondary());
             case GoingSolo s -> new GoingSolo(vm, s.winner(), s.loser());
-            case Stopping s -> new Stopping(vm, s.runRight(), s.kill(), s.restartElsewhere());
+            case Stopping s -> new Stopping(vm, s.replicaId(), s.kill(), s.restartElsewhere());
             case FailingOver s -> new FailingOver(vm, s.lostReplica());
-            case BackingOff s -> new BackingOff(vm, s.lastRunRight(), s.delay());
+            case BackingOff s -> new BackingOff(vm, s.lastReplicaId(), s.delay());
         };
     }
 

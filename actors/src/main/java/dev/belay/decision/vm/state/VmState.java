@@ -4,7 +4,7 @@ import dev.belay.decision.OrphanedDisks;
 import dev.belay.decision.SyncStage;
 import dev.belay.model.Epoch;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.WireName;
@@ -13,7 +13,7 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The lifecycle state of a VM. A {@link RunRight} identifies a replica, which is the VM's process
+ * The lifecycle state of a VM. A {@link ReplicaId} identifies a replica, which is the VM's process
  * on one server.
  */
 public sealed interface VmState {
@@ -68,10 +68,10 @@ public sealed interface VmState {
     }
 
     /** A server has received a run right and has been instructed to start the VM. */
-    record Starting(Vm vm, @WireName("right") RunRight runRight) implements Present {}
+    record Starting(Vm vm, @WireName("right") ReplicaId replicaId) implements Present {}
 
     /** The VM runs on a single server, possibly with a disk mirror on another. */
-    record Running(Vm vm, @WireName("right") RunRight runRight) implements Present {}
+    record Running(Vm vm, @WireName("right") ReplicaId replicaId) implements Present {}
 
     /**
      * The VM is running, and a second server has been asked to reserve capacity for a replica.
@@ -80,7 +80,7 @@ public sealed interface VmState {
      */
     record Pairing(
             Vm vm,
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             ServerName candidate,
             List<PlacementRefusal> refusals,
             @WireName("first") SyncStage firstStage)
@@ -91,8 +91,8 @@ public sealed interface VmState {
 
         /** Uses the first sync stage of the VM's protection level. */
         public Pairing(
-                Vm vm, RunRight runRight, ServerName candidate, List<PlacementRefusal> refusals) {
-            this(vm, runRight, candidate, refusals, vm.firstSyncStage());
+                Vm vm, ReplicaId replicaId, ServerName candidate, List<PlacementRefusal> refusals) {
+            this(vm, replicaId, candidate, refusals, vm.firstSyncStage());
         }
 
         public PairPurpose purpose() {
@@ -104,7 +104,7 @@ public sealed interface VmState {
      * The VM runs on the primary while its disks, memory or both are copied to the secondary. The
      * secondary is unusable until the sync completes (safety.md 22).
      */
-    record Syncing(Vm vm, RunRight primary, RunRight secondary, SyncStage stage, int percent)
+    record Syncing(Vm vm, ReplicaId primary, ReplicaId secondary, SyncStage stage, int percent)
             implements Present {
         public PairPurpose purpose() {
             return stage.purpose();
@@ -112,31 +112,31 @@ public sealed interface VmState {
     }
 
     /** The VM runs on two servers in lockstep. Either server can continue alone. */
-    record Lockstep(Vm vm, RunRight primary, RunRight secondary) implements Present {}
+    record Lockstep(Vm vm, ReplicaId primary, ReplicaId secondary) implements Present {}
 
     /**
      * The VM's two replicas have separated. The winner has been instructed to continue alone, and
      * the loser must terminate.
      */
-    record GoingSolo(Vm vm, RunRight winner, RunRight loser) implements Present {}
+    record GoingSolo(Vm vm, ReplicaId winner, ReplicaId loser) implements Present {}
 
     /** The VM is being stopped. Afterward, its desired state determines whether it starts again. */
     record Stopping(
             Vm vm,
-            @WireName("right") RunRight runRight,
+            @WireName("right") ReplicaId replicaId,
             boolean kill,
             @WireName("elsewhere") boolean restartElsewhere)
             implements Present {}
 
     /** The VM's server is lost, and the VM waits for proof that the server no longer runs it. */
-    record FailingOver(Vm vm, @WireName("lost") RunRight lostReplica) implements Present {}
+    record FailingOver(Vm vm, @WireName("lost") ReplicaId lostReplica) implements Present {}
 
     /**
      * The VM failed and will restart on the same server after a delay.
      *
-     * @param lastRunRight identifies the replica that terminated
+     * @param lastReplicaId identifies the replica that terminated
      */
     record BackingOff(
-            Vm vm, @WireName("last") RunRight lastRunRight, @WireName("pause") Duration delay)
+            Vm vm, @WireName("last") ReplicaId lastReplicaId, @WireName("pause") Duration delay)
             implements Present {}
 }

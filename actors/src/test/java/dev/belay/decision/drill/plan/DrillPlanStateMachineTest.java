@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.Decision.Rejected;
-import dev.belay.decision.drill.plan.DrillPlan.TimeOfDay;
+import dev.belay.decision.drill.plan.DrillPlan.Schedule;
 import dev.belay.decision.drill.plan.DrillPlan.Verdict;
 import dev.belay.model.ServerName;
 import java.time.Duration;
@@ -22,7 +22,7 @@ class DrillPlanStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final List<ServerName> SERVERS = List.of(BRAVO, ALPHA);
-    private static final TimeOfDay THREE_AM = new TimeOfDay(3, 0, "Europe/Berlin", false);
+    private static final Schedule THREE_AM = new Schedule(3, 0, "Europe/Berlin", false);
 
     private DrillPlan state = DrillPlan.EMPTY;
 
@@ -109,7 +109,7 @@ class DrillPlanStateMachineTest {
     }
 
     @Test
-    void drillIsDueOnlyWithinHourOfScheduledTime() {
+    void drillStaysDueForOneHourAfterScheduledTime() {
         createPlanAt("2026-10-10T12:00");
 
         assertThat(state.dueServer(inBerlin("2026-10-11T03:59"), SERVERS)).contains(ALPHA);
@@ -138,7 +138,7 @@ class DrillPlanStateMachineTest {
     }
 
     @Test
-    void unsuccessfulDrillNeedsAttentionUntilNextSucceeds() {
+    void refusedDrillNeedsAttentionUntilLaterDrillSucceeds() {
         createPlanAt("2026-10-10T12:00");
         simulateDays(inBerlin("2026-10-11T00:00"), 2, Verdict.REFUSED);
 
@@ -156,9 +156,9 @@ class DrillPlanStateMachineTest {
     void rejectsInvalidTimeOfDay() {
         for (var invalidTime :
                 List.of(
-                        new TimeOfDay(24, 0, "UTC", false),
-                        new TimeOfDay(3, 60, "UTC", false),
-                        new TimeOfDay(3, 0, "Europe/Nowhere", false))) {
+                        new Schedule(24, 0, "UTC", false),
+                        new Schedule(3, 60, "UTC", false),
+                        new Schedule(3, 0, "Europe/Nowhere", false))) {
             assertThat(
                             submit(
                                     Instant.EPOCH,

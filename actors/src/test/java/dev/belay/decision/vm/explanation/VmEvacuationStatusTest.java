@@ -2,20 +2,20 @@ package dev.belay.decision.vm.explanation;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.WEB;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vm;
 import static dev.belay.decision.Samples.vmInFailover;
 import static dev.belay.decision.server.ServerStateMachineTest.FENCED;
@@ -31,7 +31,7 @@ import dev.belay.decision.vm.state.PlacementRefusal;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import java.time.Duration;
 import java.util.List;
@@ -45,20 +45,20 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /** Tests the evacuation status of a VM in each state. The server being evacuated is alpha. */
 class VmEvacuationStatusTest {
-    private static final RunRight PRIMARY_ON_BETA = runRight(E7, BETA, I1);
-    private static final RunRight SECONDARY_ON_ALPHA = runRight(E8, ALPHA, I2);
+    private static final ReplicaId PRIMARY_ON_BETA = replicaId(EPOCH_7, BETA, INCARNATION_1);
+    private static final ReplicaId SECONDARY_ON_ALPHA = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
 
-    private static List<VmEvacuationStatus> statuses(
+    private static List<VmEvacuationStatus> evacuationStatuses(
             ServerState.Registered server, Present... vms) {
         return VmEvacuationStatus.of(
                 server,
-                new ServerState.Maintenance(AT, false),
+                new ServerState.Maintenance(NOW, false),
                 List.of(vms),
                 EVACUATING_ALPHA.view());
     }
 
     static Stream<Arguments> statesOnAlpha() {
-        var pairedVm = lockstepVm().with(E8);
+        var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8);
         var stoppedVm = vm(DesiredState.STOPPED);
         return Stream.of(
                 Arguments.of(
@@ -81,15 +81,15 @@ class VmEvacuationStatusTest {
                 Arguments.of(
                         new VmState.GoingSolo(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
                         "recovering from the loss of its other server"),
-                Arguments.of(new VmState.Starting(enabledVm(), ALPHA_REPLICA), "starting up"),
+                Arguments.of(new VmState.Starting(vmThatShouldRun(), ALPHA_REPLICA), "starting up"),
                 Arguments.of(
-                        new VmState.Stopping(enabledVm(), ALPHA_REPLICA, false, true),
+                        new VmState.Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, true),
                         "shutting down to restart on another server"),
                 Arguments.of(
                         new VmState.Stopping(stoppedVm, ALPHA_REPLICA, false, false),
                         "shutting down"),
                 Arguments.of(
-                        new VmState.BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1)),
+                        new VmState.BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)),
                         "failed, waiting to retry"),
                 Arguments.of(
                         new VmState.FailingOver(vmInFailover(), ALPHA_REPLICA),
@@ -102,57 +102,57 @@ class VmEvacuationStatusTest {
     @ParameterizedTest
     @MethodSource("statesOnAlpha")
     void reportsEvacuationInProgressForVmOnAlpha(Present state, String reason) {
-        assertThat(statuses(FENCED, state))
+        assertThat(evacuationStatuses(FENCED, state))
                 .containsExactly(new VmEvacuationStatus(WEB, true, reason));
     }
 
     static Stream<Present> statesNotOnAlpha() {
         var vm = vmInFailover();
         var failingOverFromBeta =
-                enabledVm()
+                vmThatShouldRun()
                         .withFailover(
                                 new Failover(
                                         1,
                                         "server beta is lost",
                                         BETA,
                                         Optional.empty(),
-                                        AT,
+                                        NOW,
                                         Optional.empty(),
                                         List.of()));
         return Stream.of(
                 new VmState.Stopped(vm(DesiredState.STOPPED)),
                 new VmState.Running(vm, PRIMARY_ON_BETA),
-                new VmState.Running(vm.withMirror(runRight(E8, GAMMA, I1)), PRIMARY_ON_BETA),
+                new VmState.Running(vm.withMirror(replicaId(EPOCH_8, GAMMA, INCARNATION_1)), PRIMARY_ON_BETA),
                 new VmState.FailingOver(failingOverFromBeta, PRIMARY_ON_BETA),
                 new VmState.Pairing(vm, PRIMARY_ON_BETA, ALPHA, List.of()),
                 new VmState.Syncing(vm, PRIMARY_ON_BETA, BETA_REPLICA, SyncStage.DISKS, 0),
                 new VmState.Lockstep(vm, PRIMARY_ON_BETA, BETA_REPLICA),
                 new VmState.GoingSolo(vm, PRIMARY_ON_BETA, BETA_REPLICA),
                 new VmState.Stopping(vm, PRIMARY_ON_BETA, true, false),
-                new VmState.Waiting(enabledVm(), List.of()),
+                new VmState.Waiting(vmThatShouldRun(), List.of()),
                 new VmState.Waiting(lockstepVm().withTerminatingReplica(BETA_REPLICA), List.of()));
     }
 
     @ParameterizedTest
     @MethodSource("statesNotOnAlpha")
     void omitsVmOnOtherServers(Present state) {
-        assertThat(statuses(FENCED, state)).isEmpty();
+        assertThat(evacuationStatuses(FENCED, state)).isEmpty();
     }
 
     @Test
-    void listsVmsWithReservationsInNameOrderWithoutDuplicates() {
-        var reservation = new Reservation(E7, MEMORY_MIB);
-        var firstVm = new VmName("a");
-        var lastVm = new VmName("z");
+    void listsVmsWithReservationsSortedAndWithoutDuplicates() {
+        var reservation = new Reservation(EPOCH_7, MEMORY_MIB);
+        var vmA = new VmName("a");
+        var vmZ = new VmName("z");
         var liveServer =
-                ServerStateMachineTest.live(
-                        Map.of(lastVm, reservation, WEB, reservation, firstVm, reservation));
+                ServerStateMachineTest.liveServerWith(
+                        Map.of(vmZ, reservation, WEB, reservation, vmA, reservation));
 
-        assertThat(statuses(liveServer, new VmState.Starting(enabledVm(), ALPHA_REPLICA)))
+        assertThat(evacuationStatuses(liveServer, new VmState.Starting(vmThatShouldRun(), ALPHA_REPLICA)))
                 .containsExactly(
-                        new VmEvacuationStatus(firstVm, true, "releasing its reserved memory"),
+                        new VmEvacuationStatus(vmA, true, "releasing its reserved memory"),
                         new VmEvacuationStatus(WEB, true, "starting up"),
-                        new VmEvacuationStatus(lastVm, true, "releasing its reserved memory"));
+                        new VmEvacuationStatus(vmZ, true, "releasing its reserved memory"));
     }
 
     @Test
@@ -161,8 +161,8 @@ class VmEvacuationStatusTest {
                 List.of(
                         new PlacementRefusal(
                                 ALPHA, ServerExplanation.maintenanceReason(ALPHA), true));
-        var vm = lockstepVm().with(E8).withSecondarySearch(0, refusals);
-        var secondaryOnGamma = runRight(E8, GAMMA, I1);
+        var vm = lockstepVm().withGrantedEpoch(EPOCH_8).withPairingAttempts(0, refusals);
+        var secondaryOnGamma = replicaId(EPOCH_8, GAMMA, INCARNATION_1);
 
         assertThat(
                         VmEvacuationStatus.unprotectedVms(

@@ -4,18 +4,18 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.unreachableServer;
 import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vm;
@@ -59,7 +59,7 @@ class VmExplanationTest {
     }
 
     static Stream<Arguments> states() {
-        var pairedVm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA);
+        var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA);
         return Stream.of(
                 Arguments.of(VmEventHandler.INITIAL_STATE, "Absent", Protection.UNPROTECTED),
                 Arguments.of(
@@ -67,17 +67,17 @@ class VmExplanationTest {
                         "Stopped",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new Waiting(enabledVm(), List.of()), "Waiting", Protection.UNPROTECTED),
+                        new Waiting(vmThatShouldRun(), List.of()), "Waiting", Protection.UNPROTECTED),
                 Arguments.of(
-                        new VmState.Placing(enabledVm(), ALPHA, List.of()),
+                        new VmState.Placing(vmThatShouldRun(), ALPHA, List.of()),
                         "Starting",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new VmState.Starting(enabledVm(), ALPHA_REPLICA),
+                        new VmState.Starting(vmThatShouldRun(), ALPHA_REPLICA),
                         "Starting",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new Running(enabledVm(), ALPHA_REPLICA), "Running", Protection.PROTECTED),
+                        new Running(vmThatShouldRun(), ALPHA_REPLICA), "Running", Protection.PROTECTED),
                 Arguments.of(
                         new Running(lockstepVm(), ALPHA_REPLICA), "Running", Protection.DEGRADED),
                 Arguments.of(
@@ -98,15 +98,15 @@ class VmExplanationTest {
                         "GoingSolo",
                         Protection.DEGRADED),
                 Arguments.of(
-                        new Stopping(enabledVm(), ALPHA_REPLICA, false, false),
+                        new Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, false),
                         "Stopping",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new FailingOver(enabledVm(), ALPHA_REPLICA),
+                        new FailingOver(vmThatShouldRun(), ALPHA_REPLICA),
                         "FailingOver",
                         Protection.UNPROTECTED),
                 Arguments.of(
-                        new VmState.BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1)),
+                        new VmState.BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)),
                         "BackingOff",
                         Protection.UNPROTECTED));
     }
@@ -114,17 +114,17 @@ class VmExplanationTest {
     @ParameterizedTest
     @MethodSource("states")
     void reportsNameAndProtectionOfEachState(VmState state, String name, Protection protection) {
-        assertThat(VmExplanation.name(state)).isEqualTo(name);
-        assertThat(VmExplanation.protection(state, BOTH_UP.view())).isEqualTo(protection);
+        assertThat(VmExplanation.stateName(state)).isEqualTo(name);
+        assertThat(VmExplanation.protection(state, BOTH_SERVERS_UP.view())).isEqualTo(protection);
     }
 
     @Test
     void queuedStartShowsQueuePosition() {
-        var starting = new VmState.Starting(enabledVm(), ALPHA_REPLICA);
+        var starting = new VmState.Starting(vmThatShouldRun(), ALPHA_REPLICA);
 
-        assertThat(explain(starting, BOTH_UP)).isEqualTo("Starting on server alpha.");
+        assertThat(explain(starting, BOTH_SERVERS_UP)).isEqualTo("Starting on server alpha.");
         var estimates = new ProgressEstimates(Map.of(WEB, 3), Map.of());
-        assertThat(VmExplanation.of(starting, BOTH_UP.view().with(estimates)))
+        assertThat(VmExplanation.of(starting, BOTH_SERVERS_UP.view().withEstimates(estimates)))
                 .contains("Queued", "alpha", "position 3");
     }
 
@@ -136,8 +136,8 @@ class VmExplanationTest {
         "PT5H20M, About 5 hours until"
     })
     void syncShowsRemainingTime(Duration remaining, String expectedText) {
-        var pairedVm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA);
-        var view = BOTH_UP.view().with(new ProgressEstimates(Map.of(), Map.of(WEB, remaining)));
+        var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA);
+        var view = BOTH_SERVERS_UP.view().withEstimates(new ProgressEstimates(Map.of(), Map.of(WEB, remaining)));
 
         assertThat(
                         VmExplanation.of(
@@ -160,54 +160,54 @@ class VmExplanationTest {
 
     @Test
     void gracefulStopSuggestsKillOption() {
-        var killCommand = "belay vm reboot web --kill";
+        var forcedRebootCommand = "belay vm reboot web --kill";
         assertThat(
                         explain(
                                 new Stopping(
-                                        enabledVm().withDesiredState(DesiredState.STOPPED, false),
+                                        vmThatShouldRun().withDesiredState(DesiredState.STOPPED, false),
                                         ALPHA_REPLICA,
                                         false,
                                         false),
-                                BOTH_UP))
+                                BOTH_SERVERS_UP))
                 .contains("belay vm stop web --kill");
 
-        assertThat(explain(new Stopping(enabledVm(), ALPHA_REPLICA, false, false), BOTH_UP))
-                .contains(killCommand);
-        assertThat(explain(new Stopping(enabledVm(), ALPHA_REPLICA, true, false), BOTH_UP))
-                .doesNotContain(killCommand);
+        assertThat(explain(new Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, false), BOTH_SERVERS_UP))
+                .contains(forcedRebootCommand);
+        assertThat(explain(new Stopping(vmThatShouldRun(), ALPHA_REPLICA, true, false), BOTH_SERVERS_UP))
+                .doesNotContain(forcedRebootCommand);
     }
 
     @Test
     void predictsRestartOnlyIfAnotherServerHasDisks() {
-        assertThat(explain(new FailingOver(enabledVm(), ALPHA_REPLICA), BOTH_UP))
+        assertThat(explain(new FailingOver(vmThatShouldRun(), ALPHA_REPLICA), BOTH_SERVERS_UP))
                 .contains("alpha is down", "will restart on another server");
-        assertThat(explain(new FailingOver(lockstepVm(), ALPHA_REPLICA), BOTH_UP))
+        assertThat(explain(new FailingOver(lockstepVm(), ALPHA_REPLICA), BOTH_SERVERS_UP))
                 .contains("alpha is down", "no other server has up-to-date disks");
     }
 
     @Test
     void predictsNoRestartForStoppedOrDeletedVm() {
-        assertThat(explain(new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA), BOTH_UP))
+        assertThat(explain(new FailingOver(vm(DesiredState.STOPPED), ALPHA_REPLICA), BOTH_SERVERS_UP))
                 .contains("will not restart", "marked as stopped")
                 .doesNotContain("another server");
         assertThat(
                         explain(
                                 new FailingOver(
-                                        enabledVm().withDesiredState(DesiredState.STOPPED, true),
+                                        vmThatShouldRun().withDesiredState(DesiredState.STOPPED, true),
                                         ALPHA_REPLICA),
-                                BOTH_UP))
+                                BOTH_SERVERS_UP))
                 .contains("will be deleted");
     }
 
     @Test
     void reportsDegradedWhenStatusIsStale() {
-        var pairedVm = lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA);
-        var beta = upServer(BETA, I1, 4096);
+        var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA);
+        var beta = upServer(BETA, INCARNATION_1, 4096);
         for (var alpha :
-                List.of(unreachableServer(ALPHA, I2, false), upServer(ALPHA, Samples.I3, 4096))) {
+                List.of(unreachableServer(ALPHA, INCARNATION_2, false), upServer(ALPHA, Samples.INCARNATION_3, 4096))) {
             for (var state :
                     List.of(
-                            new Running(enabledVm(), ALPHA_REPLICA),
+                            new Running(vmThatShouldRun(), ALPHA_REPLICA),
                             new VmState.Lockstep(pairedVm, ALPHA_REPLICA, BETA_REPLICA))) {
                 var context = context(alpha, beta);
 
@@ -217,7 +217,7 @@ class VmExplanationTest {
                 assertThat(VmExplanation.isStatusStale(state, context.view())).isTrue();
                 assertThat(
                                 VmExplanation.isStatusStale(
-                                        state, context(upServer(ALPHA, I2, 4096), beta).view()))
+                                        state, context(upServer(ALPHA, INCARNATION_2, 4096), beta).view()))
                         .isFalse();
             }
         }
@@ -226,16 +226,16 @@ class VmExplanationTest {
     @Test
     void explainsWhetherVmOnUnreachableServerWillFailOver() {
         var alphaUnreachable =
-                context(unreachableServer(ALPHA, I2, false), upServer(BETA, I1, 4096));
-        var disarmed =
+                context(unreachableServer(ALPHA, INCARNATION_2, false), upServer(BETA, INCARNATION_1, 4096));
+        var disarmedView =
                 new ClusterView(
                         alphaUnreachable.view().servers(), Optional.of(DISARM_PERIOD), List.of());
-        var running = new Running(enabledVm(), ALPHA_REPLICA);
+        var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
         assertThat(explain(running, alphaUnreachable)).contains("will be fenced", "fail over");
-        assertThat(explain(new Running(mirroredVm(), ALPHA_REPLICA), alphaUnreachable))
+        assertThat(explain(new Running(vmWithMirroredDisk(), ALPHA_REPLICA), alphaUnreachable))
                 .contains("must wait");
-        assertThat(VmExplanation.of(running, disarmed)).contains("disarmed until");
+        assertThat(VmExplanation.of(running, disarmedView)).contains("disarmed until");
     }
 
     /**
@@ -244,11 +244,11 @@ class VmExplanationTest {
     @Test
     void reportsDegradedWhenNextFailureWouldLoseQuorum() {
         var witness = new ServerName("witness");
-        var running = new Running(enabledVm(), ALPHA_REPLICA);
+        var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
         for (var unreachableVoters : List.of(List.<ServerName>of(), List.of(witness))) {
             var view =
-                    BOTH_UP.view()
-                            .with(
+                    BOTH_SERVERS_UP.view()
+                            .withQuorum(
                                     new QuorumStatus(
                                             List.of(ALPHA, BETA, witness), unreachableVoters));
             assertThat(VmExplanation.protection(running, view))
@@ -268,29 +268,29 @@ class VmExplanationTest {
         assertThat(
                         explain(
                                 new Running(
-                                        lockstepVm().withSecondarySearch(0, refusals),
+                                        lockstepVm().withPairingAttempts(0, refusals),
                                         ALPHA_REPLICA),
-                                BOTH_UP))
+                                BOTH_SERVERS_UP))
                 .contains("2048 MiB", "(beta: its disk is full)");
         assertThat(
                         explain(
                                 new Running(
-                                        mirroredVm().withSecondarySearch(0, refusals),
+                                        vmWithMirroredDisk().withPairingAttempts(0, refusals),
                                         ALPHA_REPLICA),
-                                BOTH_UP))
+                                BOTH_SERVERS_UP))
                 .contains("mirror the disks (beta: its disk is full)");
     }
 
     @Test
     void distinguishesEmptyClusterFromFullCluster() {
-        var waiting = new Waiting(enabledVm(), List.of());
-        var running = new Running(enabledVm(), ALPHA_REPLICA);
-        var alpha = upServer(ALPHA, I2, 4096);
+        var waiting = new Waiting(vmThatShouldRun(), List.of());
+        var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
+        var alpha = upServer(ALPHA, INCARNATION_2, 4096);
 
         assertThat(explain(waiting, NO_SERVERS)).contains("first server");
-        assertThat(explain(waiting, BOTH_UP)).doesNotContain("first server");
+        assertThat(explain(waiting, BOTH_SERVERS_UP)).doesNotContain("first server");
         assertThat(explain(running, context(alpha))).contains("there is no other server");
-        assertThat(explain(running, context(alpha, upServer(BETA, I1, 1))))
+        assertThat(explain(running, context(alpha, upServer(BETA, INCARNATION_1, 1))))
                 .contains("no other server can take over");
     }
 
@@ -298,9 +298,9 @@ class VmExplanationTest {
     void explainsThatLocalDiskPreventsFailover() {
         var vm =
                 Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE)
-                        .with(E7);
+                        .withGrantedEpoch(EPOCH_7);
 
-        assertThat(explain(new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA), BOTH_UP))
+        assertThat(explain(new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA), BOTH_SERVERS_UP))
                 .contains("local disk pins");
     }
 

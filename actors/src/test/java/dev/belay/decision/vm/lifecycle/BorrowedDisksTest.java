@@ -2,20 +2,20 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MIRROR_ADDRESS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.TARGET_ADDRESS;
+import static dev.belay.decision.Samples.MIGRATION_ADDRESS;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -49,7 +49,7 @@ import org.junit.jupiter.api.Test;
 class BorrowedDisksTest {
     private static final Running MIRRORED =
             new Running(
-                    mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
     private static final VmInput DISK_FAILED = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO");
     private static final VmInput TICK = new VmInput.Tick();
@@ -72,15 +72,15 @@ class BorrowedDisksTest {
     }
 
     private static VmState stateAfter(VmState state, VmInput input) {
-        return stateAfter(state, BOTH_UP, input);
+        return stateAfter(state, BOTH_SERVERS_UP, input);
     }
 
-    private static Running borrowingState() {
+    private static Running borrowingDisksState() {
         return (Running) stateAfter(MIRRORED, DISK_FAILED);
     }
 
     private static Syncing migratingState() {
-        return (Syncing) stateAfter(borrowingState(), TICK);
+        return (Syncing) stateAfter(borrowingDisksState(), TICK);
     }
 
     private static void assertIgnored(VmState state, VmDecisionContext context, VmInput input) {
@@ -90,45 +90,45 @@ class BorrowedDisksTest {
     /** The local copy is marked outdated before any further write is acknowledged (safety.md 2). */
     @Test
     void borrowsMirrorDisksAfterLocalCopyIsMarkedOutdated() {
-        var decision = assertAccepted(MIRRORED, BOTH_UP, DISK_FAILED);
+        var decision = assertAccepted(MIRRORED, BOTH_SERVERS_UP, DISK_FAILED);
         var outdated =
                 new VmEvent.LocalDisksOutdated(
-                        AT, ALPHA_REPLICA, BETA_REPLICA, "disk root failed: EIO");
+                        NOW, ALPHA_REPLICA, BETA_REPLICA, "disk root failed: EIO");
         assertThat(decision.events()).containsExactly(outdated);
         assertThat(decision.actions()).containsExactly(BORROW_DISKS);
         assertThat(outdated.guards())
                 .containsExactly(
-                        new JournalGuard.Grants(ALPHA, I2), new JournalGuard.Grants(BETA, I1));
-        assertThat(borrowingState().vm().upToDateServers()).containsExactly(BETA);
-        assertThat(VmPendingActions.pendingActions(borrowingState())).contains(BORROW_DISKS);
-        assertThat(VmExplanation.of(borrowingState(), BOTH_UP.view()))
+                        new JournalGuard.Grants(ALPHA, INCARNATION_2), new JournalGuard.Grants(BETA, INCARNATION_1));
+        assertThat(borrowingDisksState().vm().upToDateServers()).containsExactly(BETA);
+        assertThat(VmPendingActions.pendingActions(borrowingDisksState())).contains(BORROW_DISKS);
+        assertThat(VmExplanation.of(borrowingDisksState(), BOTH_SERVERS_UP.view()))
                 .contains("without its local disk copy", "mirror on server beta");
-        assertThat(VmExplanation.protection(borrowingState(), BOTH_UP.view()))
+        assertThat(VmExplanation.protection(borrowingDisksState(), BOTH_SERVERS_UP.view()))
                 .isEqualTo(Protection.DEGRADED);
     }
 
     @Test
     void borrowsMirrorDisksWhenLocalDiskStalls() {
         assertThat(stateAfter(MIRRORED, new VmInput.DiskStalled(ALPHA_REPLICA, "timed out")))
-                .isEqualTo(borrowingState());
+                .isEqualTo(borrowingDisksState());
         // Without a mirror, the guest can only wait for the disk to respond.
         assertIgnored(
-                new Running(mirroredVm(), ALPHA_REPLICA),
-                BOTH_UP,
+                new Running(vmWithMirroredDisk(), ALPHA_REPLICA),
+                BOTH_SERVERS_UP,
                 new VmInput.DiskStalled(ALPHA_REPLICA, "timed out"));
     }
 
     @Test
     void ignoresFurtherLocalDiskFailures() {
-        assertIgnored(borrowingState(), BOTH_UP, DISK_FAILED);
-        assertIgnored(migratingState(), BOTH_UP, DISK_FAILED);
+        assertIgnored(borrowingDisksState(), BOTH_SERVERS_UP, DISK_FAILED);
+        assertIgnored(migratingState(), BOTH_SERVERS_UP, DISK_FAILED);
     }
 
     @Test
     void migratesToMirrorServer() {
-        var decision = assertAccepted(borrowingState(), BOTH_UP, TICK);
+        var decision = assertAccepted(borrowingDisksState(), BOTH_SERVERS_UP, TICK);
         assertThat(decision.actions())
-                .contains(new VmAction.Reserve(BETA, E8, 1024))
+                .contains(new VmAction.Reserve(BETA, EPOCH_8, 1024))
                 .anyMatch(action ->
                         action instanceof VmAction.PrepareSecondary prepare
                                 && prepare.secondary().equals(BETA_REPLICA)
@@ -136,16 +136,16 @@ class BorrowedDisksTest {
         assertThat(migratingState().stage()).isEqualTo(SyncStage.MIGRATION);
         assertIgnored(
                 migratingState(),
-                BOTH_UP,
+                BOTH_SERVERS_UP,
                 new VmInput.SecondaryReady(BETA_REPLICA, MIRROR_ADDRESS));
         assertThat(
                         assertAccepted(
                                         migratingState(),
-                                        BOTH_UP,
-                                        new VmInput.SecondaryReady(BETA_REPLICA, TARGET_ADDRESS))
+                                        BOTH_SERVERS_UP,
+                                        new VmInput.SecondaryReady(BETA_REPLICA, MIGRATION_ADDRESS))
                                 .actions())
                 .containsExactly(
-                        new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, TARGET_ADDRESS));
+                        new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, MIGRATION_ADDRESS));
         var solo = (GoingSolo) stateAfter(migratingState(), GUEST_TRANSFERRED);
         assertThat(solo.winner()).isEqualTo(BETA_REPLICA);
         assertThat(solo.vm().upToDateServers()).containsExactly(BETA);
@@ -156,31 +156,31 @@ class BorrowedDisksTest {
     @Test
     void keepsMirrorWhenMigrationFails() {
         var syncFailed = new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "no bridge br0");
-        var decision = assertAccepted(migratingState(), BOTH_UP, syncFailed);
+        var decision = assertAccepted(migratingState(), BOTH_SERVERS_UP, syncFailed);
         assertThat(decision.actions())
                 .contains(BORROW_DISKS)
                 .noneMatch(action -> action instanceof VmAction.StopReplica);
         var running = (Running) applyEvents(migratingState(), decision.events());
         assertThat(running.vm().diskLender()).contains(BETA_REPLICA);
         assertThat(running.vm().terminatingReplicas()).isEmpty();
-        assertIgnored(running, BOTH_UP, TICK);
-        assertThat(stateAfter(running, new VmInput.BackOffElapsed(E8))).isInstanceOf(Syncing.class);
+        assertIgnored(running, BOTH_SERVERS_UP, TICK);
+        assertThat(stateAfter(running, new VmInput.BackOffElapsed(EPOCH_8))).isInstanceOf(Syncing.class);
     }
 
     @Test
-    void keepsBorrowingWhileMirrorServerHasNoCapacity() {
-        var betaFull = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 512));
-        var waiting = (Running) stateAfter(borrowingState(), betaFull, TICK);
+    void keepsBorrowingDisksWhileMirrorServerHasNoCapacity() {
+        var betaFull = context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 512));
+        var waiting = (Running) stateAfter(borrowingDisksState(), betaFull, TICK);
         assertThat(waiting.vm().diskLender()).contains(BETA_REPLICA);
         assertThat(VmExplanation.of(waiting, betaFull.view())).contains("beta: only 512 MiB");
         assertIgnored(waiting, betaFull, TICK);
         assertThat(stateAfter(waiting, TICK)).isInstanceOf(Syncing.class);
-        assertThat(stateAfter(borrowingState(), EVACUATING_BETA, TICK)).isInstanceOf(Running.class);
+        assertThat(stateAfter(borrowingDisksState(), EVACUATING_BETA, TICK)).isInstanceOf(Running.class);
     }
 
     @Test
     void restartsOnMirrorServerWhenBorrowedDisksDisconnect() {
-        for (var state : List.of(borrowingState(), migratingState())) {
+        for (var state : List.of(borrowingDisksState(), migratingState())) {
             for (var loss :
                     List.of(
                             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"),
@@ -203,23 +203,23 @@ class BorrowedDisksTest {
     void onlyMirrorIsUpToDateAfterVmServerIsLost() {
         var failingOver =
                 stateAfter(
-                        borrowingState(),
+                        borrowingDisksState(),
                         ONLY_BETA_UP,
-                        new VmInput.ServerLost(ALPHA, I2, List.of()));
+                        new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         assertThat(VmStateMachine.vm(failingOver).upToDateServers()).containsExactly(BETA);
     }
 
     /** Once its state has been transferred, the guest never resumes on the source. */
     @Test
     void restartsWhenTransferredGuestCannotResumeOnTarget() {
-        assertThat(stateAfter(borrowingState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
+        assertThat(stateAfter(borrowingDisksState(), GUEST_TRANSFERRED)).isInstanceOf(Stopping.class);
         assertThat(stateAfter(migratingState(), ONLY_ALPHA_UP, GUEST_TRANSFERRED))
                 .isInstanceOf(Stopping.class);
-        var beta = upServer(BETA, I1, 4096);
+        var beta = upServer(BETA, INCARNATION_1, 4096);
         var unreachableBeta =
                 new ServerView(
                         BETA,
-                        I1,
+                        INCARNATION_1,
                         true,
                         false,
                         false,
@@ -233,17 +233,17 @@ class BorrowedDisksTest {
         // respond again soon.
         assertIgnored(
                 migratingState(),
-                context(upServer(ALPHA, I2, 8192), unreachableBeta),
+                context(upServer(ALPHA, INCARNATION_2, 8192), unreachableBeta),
                 GUEST_TRANSFERRED);
     }
 
-    private static final VmDecisionContext ONLY_ALPHA_UP = context(upServer(ALPHA, I2, 8192));
+    private static final VmDecisionContext ONLY_ALPHA_UP = context(upServer(ALPHA, INCARNATION_2, 8192));
 
     @Test
-    void allowsProtectionLevelChangeWhileBorrowing() {
+    void allowsProtectionLevelChangeWhileBorrowingDisks() {
         for (var level : List.of(ProtectionLevel.COMPONENT, ProtectionLevel.SYSTEM)) {
             var changed =
-                    (Running) stateAfter(borrowingState(), new VmInput.SetProtectionLevel(level));
+                    (Running) stateAfter(borrowingDisksState(), new VmInput.SetProtectionLevel(level));
             assertThat(changed.vm().diskLender()).contains(BETA_REPLICA);
             assertThat(stateAfter(changed, TICK)).isInstanceOf(Syncing.class);
         }

@@ -2,16 +2,16 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Component;
@@ -36,19 +36,19 @@ import org.junit.jupiter.api.Test;
  */
 class DiskJobsTest {
     private static final VmInput TICK = new VmInput.Tick();
-    private static final VmInput STOP = new VmInput.Stop(false);
-    private static final DiskJob JOB = new DiskJob(DiskJob.Kind.BACKUP, BETA_REPLICA, AT);
-    private static final VmInput BEGIN_JOB = new VmInput.HoldDisks(JOB);
+    private static final VmInput GRACEFUL_STOP = new VmInput.Stop(false);
+    private static final DiskJob JOB = new DiskJob(DiskJob.Kind.BACKUP, BETA_REPLICA, NOW);
+    private static final VmInput BEGIN_JOB = new VmInput.BeginDiskJob(JOB);
     private static final VmState.Present MIRRORED =
             new VmState.Running(
-                    Samples.mirroredVm()
-                            .with(Samples.E8)
+                    Samples.vmWithMirroredDisk()
+                            .withGrantedEpoch(Samples.EPOCH_8)
                             .withMirror(BETA_REPLICA)
                             .withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
     private static final VmState.Present LOCKSTEP =
             new VmState.Lockstep(
-                    Samples.lockstepVm().with(Samples.E8).withUpToDateDisksOn(ALPHA, BETA),
+                    Samples.lockstepVm().withGrantedEpoch(Samples.EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
 
@@ -68,7 +68,7 @@ class DiskJobsTest {
     }
 
     private static VmState.Present withResizeInProgress(VmState.Present state) {
-        return (VmState.Present) VmEventHandler.apply(state, new VmEvent.DiskGrowthBegan(AT));
+        return (VmState.Present) VmEventHandler.apply(state, new VmEvent.DiskGrowthBegan(NOW));
     }
 
     private static void assertChangeWaitsForJob(
@@ -87,32 +87,32 @@ class DiskJobsTest {
     }
 
     @Test
-    void plannedChangeWaitsForRunningJobAndRejectsNewJobs() {
-        assertChangeWaitsForJob("migration", MIRRORED, BOTH_UP, new VmInput.Migrate(BETA));
+    void plannedChangeWaitsForRunningJobAndBlocksNewJobs() {
+        assertChangeWaitsForJob("migration", MIRRORED, BOTH_SERVERS_UP, new VmInput.Migrate(BETA));
         assertChangeWaitsForJob("migration", MIRRORED, EVACUATING_ALPHA, TICK);
         assertChangeWaitsForJob("migration", MIRRORED, EVACUATING_ALPHA_WITH_RESTART, TICK);
         assertChangeWaitsForJob("evacuation", MIRRORED, EVACUATING_BETA, TICK);
         assertChangeWaitsForJob(
                 "level change",
                 MIRRORED,
-                BOTH_UP,
+                BOTH_SERVERS_UP,
                 new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
-        assertChangeWaitsForJob("disk resize", withResizeInProgress(MIRRORED), BOTH_UP, TICK);
-        assertChangeWaitsForJob("shutdown", MIRRORED, BOTH_UP, STOP);
+        assertChangeWaitsForJob("disk resize", withResizeInProgress(MIRRORED), BOTH_SERVERS_UP, TICK);
+        assertChangeWaitsForJob("shutdown", MIRRORED, BOTH_SERVERS_UP, GRACEFUL_STOP);
         assertChangeWaitsForJob("migration", LOCKSTEP, EVACUATING_BETA, TICK);
         assertChangeWaitsForJob(
                 "level change",
                 LOCKSTEP,
-                BOTH_UP,
+                BOTH_SERVERS_UP,
                 new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
-        assertChangeWaitsForJob("disk resize", withResizeInProgress(LOCKSTEP), BOTH_UP, TICK);
-        assertChangeWaitsForJob("shutdown", LOCKSTEP, BOTH_UP, STOP);
+        assertChangeWaitsForJob("disk resize", withResizeInProgress(LOCKSTEP), BOTH_SERVERS_UP, TICK);
+        assertChangeWaitsForJob("shutdown", LOCKSTEP, BOTH_SERVERS_UP, GRACEFUL_STOP);
     }
 
     @Test
     void forcedStopDoesNotWaitForJob() {
         for (var state : List.of(MIRRORED, LOCKSTEP)) {
-            var killed = stateAfter(state, BOTH_UP, BEGIN_JOB, STOP, new VmInput.Stop(true));
+            var killed = stateAfter(state, BOTH_SERVERS_UP, BEGIN_JOB, GRACEFUL_STOP, new VmInput.Stop(true));
             assertThat(killed).isInstanceOf(VmState.Stopping.class);
             assertThat(killed.vm().jobs()).isEmpty();
         }
@@ -122,12 +122,12 @@ class DiskJobsTest {
     void jobDoesNotDelayFailureHandling() {
         for (var failure :
                 List.of(
-                        new VmInput.FenceProved(ALPHA, I2, PROOF),
+                        new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF),
                         new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat"))) {
-            assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, failure))
-                    .isEqualTo(stateAfter(MIRRORED, BOTH_UP, failure))
+            assertThat(stateAfter(MIRRORED, BOTH_SERVERS_UP, BEGIN_JOB, failure))
+                    .isEqualTo(stateAfter(MIRRORED, BOTH_SERVERS_UP, failure))
                     .isNotEqualTo(MIRRORED);
-            assertThat(stateAfter(LOCKSTEP, BOTH_UP, BEGIN_JOB, failure))
+            assertThat(stateAfter(LOCKSTEP, BOTH_SERVERS_UP, BEGIN_JOB, failure))
                     .isInstanceOf(VmState.GoingSolo.class);
         }
     }
@@ -138,8 +138,8 @@ class DiskJobsTest {
                 new Component(Component.Kind.MEMORY, "dimm0", Component.Health.FAILED, "errors");
         var context =
                 Samples.context(
-                        Samples.upServer(ALPHA, I2, 8192).withComponents(List.of(failedMemory)),
-                        Samples.upServer(BETA, I1, 4096));
+                        Samples.upServer(ALPHA, INCARNATION_2, 8192).withComponents(List.of(failedMemory)),
+                        Samples.upServer(BETA, INCARNATION_1, 4096));
         assertThat(stateAfter(MIRRORED, context, BEGIN_JOB, TICK))
                 .isInstanceOf(VmState.Pairing.class);
     }
@@ -148,34 +148,34 @@ class DiskJobsTest {
     void doesNotRestartFailedVmWhileStopIsPending() {
         for (var failure :
                 List.of(
-                        new VmInput.FenceProved(ALPHA, I2, PROOF),
+                        new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF),
                         new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.DIED, "crashed"))) {
-            assertThat(stateAfter(MIRRORED, BOTH_UP, BEGIN_JOB, STOP, failure))
+            assertThat(stateAfter(MIRRORED, BOTH_SERVERS_UP, BEGIN_JOB, GRACEFUL_STOP, failure))
                     .isInstanceOf(VmState.Stopped.class);
         }
     }
 
     @Test
     void createsMirrorWhileMigrationWaitsForJob() {
-        var beginJob = new VmInput.HoldDisks(new DiskJob(DiskJob.Kind.BACKUP, ALPHA_REPLICA, AT));
+        var beginJob = new VmInput.BeginDiskJob(new DiskJob(DiskJob.Kind.BACKUP, ALPHA_REPLICA, NOW));
         var syncing =
                 stateAfter(
-                        new VmState.Running(Samples.mirroredVm(), ALPHA_REPLICA),
+                        new VmState.Running(Samples.vmWithMirroredDisk(), ALPHA_REPLICA),
                         EVACUATING_ALPHA,
                         beginJob,
                         TICK,
-                        new VmInput.Reserved(BETA, I1, Samples.E8),
+                        new VmInput.Reserved(BETA, INCARNATION_1, Samples.EPOCH_8),
                         TICK);
         assertThat(((VmState.Syncing) syncing).purpose()).isEqualTo(PairPurpose.MIRROR);
     }
 
     @Test
     void lateCompletionOfEarlierJobDoesNotEndCurrentJob() {
-        var earlierJob = new DiskJob(JOB.kind(), BETA_REPLICA, AT.minusSeconds(1));
+        var earlierJob = new DiskJob(JOB.kind(), BETA_REPLICA, NOW.minusSeconds(1));
         assertThat(
                         stateAfter(
                                         MIRRORED,
-                                        BOTH_UP,
+                                        BOTH_SERVERS_UP,
                                         BEGIN_JOB,
                                         BEGIN_JOB,
                                         new VmInput.DiskJobFinished(earlierJob))

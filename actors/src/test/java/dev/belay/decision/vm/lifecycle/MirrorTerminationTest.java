@@ -4,10 +4,10 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -33,8 +33,8 @@ class MirrorTerminationTest {
     private static final Running MIRRORED =
             new Running(
                     lockstepVm()
-                            .with(ProtectionLevel.RESTART)
-                            .with(E8)
+                            .withLevel(ProtectionLevel.RESTART)
+                            .withGrantedEpoch(EPOCH_8)
                             .withMirror(BETA_REPLICA)
                             .withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
@@ -42,7 +42,7 @@ class MirrorTerminationTest {
     private static final VmInput SERVER_LOST =
             new VmInput.ServerLost(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), List.of());
     private static final VmInput FENCE_PROVED =
-            new VmInput.FenceProved(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), PROOF);
+            new VmInput.FenceProved(ALPHA_REPLICA.server(), ALPHA_REPLICA.incarnation(), LEASE_EXPIRY_PROOF);
     private static final VmInput MIRROR_TERMINATED =
             new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "as requested");
 
@@ -59,8 +59,8 @@ class MirrorTerminationTest {
 
     @Test
     void repeatsStopUntilMirrorTerminates() {
-        assertThat(assertAccepted(MIRRORED, BOTH_UP, SERVER_LOST).actions()).contains(KILL_MIRROR);
-        var failingOver = stateAfter(MIRRORED, BOTH_UP, SERVER_LOST);
+        assertThat(assertAccepted(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST).actions()).contains(KILL_MIRROR);
+        var failingOver = stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST);
         assertThat(failingOver).isInstanceOf(FailingOver.class);
         assertThat(VmPendingActions.pendingActions(failingOver)).contains(KILL_MIRROR);
         var withoutMirror = stateAfter(failingOver, ONLY_BETA_UP, MIRROR_TERMINATED);
@@ -74,7 +74,7 @@ class MirrorTerminationTest {
     @Test
     void keepsStoppingMirrorAfterServerIsFenced() {
         var fenced =
-                stateAfter(stateAfter(MIRRORED, BOTH_UP, SERVER_LOST), ONLY_BETA_UP, FENCE_PROVED);
+                stateAfter(stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST), ONLY_BETA_UP, FENCE_PROVED);
         assertThat(fenced.vm().mirror()).isEmpty();
         assertThat(fenced.vm().terminatingReplicas()).containsExactly(BETA_REPLICA);
         assertThat(fenced.vm().upToDateServers()).containsExactly(ALPHA, BETA);
@@ -87,7 +87,7 @@ class MirrorTerminationTest {
      */
     @Test
     void failoverDoesNotWaitForMirrorToTerminate() {
-        var failingOver = stateAfter(MIRRORED, BOTH_UP, SERVER_LOST);
+        var failingOver = stateAfter(MIRRORED, BOTH_SERVERS_UP, SERVER_LOST);
         assertThat(stateAfter(failingOver, ONLY_BETA_UP, FENCE_PROVED))
                 .isNotInstanceOf(FailingOver.class);
     }

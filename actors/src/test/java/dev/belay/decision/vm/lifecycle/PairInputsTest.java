@@ -2,25 +2,25 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.PAIR_SPEC;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -44,7 +44,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
@@ -63,23 +63,23 @@ class PairInputsTest {
     /** A VM with a disk mirror on beta but no secondary yet. */
     private static final Running MIRRORED =
             new Running(
-                    lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
 
     private static final Pairing PAIRING =
             new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
-            new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+            new Syncing(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
-                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
-    private static final RunRight STALE_RUN_RIGHT = runRight(E6, ALPHA, I2);
-    private static final RunRight NEXT_RUN_RIGHT = runRight(E8.next(), ALPHA, I2);
+    private static final ReplicaId STALE_REPLICA_ID = replicaId(EPOCH_6, ALPHA, INCARNATION_2);
+    private static final ReplicaId NEXT_REPLICA_ID = replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2);
     private static final FencingProof POWER_OFF_PROOF =
-            new FencingProof(FencingProof.Kind.AGENT, "off", AT);
+            new FencingProof(FencingProof.Kind.AGENT, "off", NOW);
 
     private static Accepted<VmEvent, VmAction> assertAccepted(
             VmState state, VmDecisionContext context, VmInput input) {
@@ -89,33 +89,33 @@ class PairInputsTest {
     }
 
     private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmInput input) {
-        return assertAccepted(state, BOTH_UP, input);
+        return assertAccepted(state, BOTH_SERVERS_UP, input);
     }
 
     private static void assertIgnored(VmState state, VmInput input) {
-        assertThat(VmStateMachine.decide(state, BOTH_UP, input))
+        assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, input))
                 .as("%s on %s", input, state)
                 .isInstanceOf(Ignored.class);
     }
 
-    private static VmInput serverLost(RunRight runRight) {
-        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
+    private static VmInput serverLost(ReplicaId replicaId) {
+        return new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
     }
 
-    private static List<VmInput> failuresOf(RunRight runRight) {
+    private static List<VmInput> failuresOf(ReplicaId replicaId) {
         return List.of(
-                new VmInput.ReplicaGone(runRight, Cause.DIED, "error"),
-                new VmInput.ReplicaStartFailed(runRight, "error", true, false),
-                new VmInput.DiskFailed(runRight, "root", "EIO"),
-                new VmInput.ReplicaHung(runRight, "error"),
-                serverLost(runRight));
+                new VmInput.ReplicaGone(replicaId, Cause.DIED, "error"),
+                new VmInput.ReplicaStartFailed(replicaId, "error", true, false),
+                new VmInput.DiskFailed(replicaId, "root", "EIO"),
+                new VmInput.ReplicaHung(replicaId, "error"),
+                serverLost(replicaId));
     }
 
-    private static VmDecisionContext contextWithClaim(ClusterView.MemoryClaim claim) {
+    private static VmDecisionContext contextWithMemoryClaim(ClusterView.MemoryClaim claim) {
         return new VmDecisionContext(
-                AT,
+                NOW,
                 "witness",
-                new ClusterView(BOTH_UP.view().servers(), Optional.empty(), List.of(claim)));
+                new ClusterView(BOTH_SERVERS_UP.view().servers(), Optional.empty(), List.of(claim)));
     }
 
     @Nested
@@ -125,7 +125,7 @@ class PairInputsTest {
             assertThat(
                             assertAccepted(
                                             MIRRORED,
-                                            contextWithClaim(memoryClaim("db", 10, 4096)),
+                                            contextWithMemoryClaim(memoryClaim("db", 10, 4096)),
                                             new VmInput.Tick())
                                     .events())
                     .singleElement()
@@ -135,7 +135,7 @@ class PairInputsTest {
         @Test
         void listsRefusalsOfOtherServersSortedByName() {
             var allFull =
-                    context(upServer(GAMMA, I1, 1), upServer(BETA, I1, 1), upServer(ALPHA, I2, 1));
+                    context(upServer(GAMMA, INCARNATION_1, 1), upServer(BETA, INCARNATION_1, 1), upServer(ALPHA, INCARNATION_2, 1));
 
             assertThat(assertAccepted(MIRRORED, allFull, new VmInput.Tick()).events())
                     .singleElement()
@@ -149,34 +149,34 @@ class PairInputsTest {
 
         @Test
         void ignoresRefusalFromOtherServerOrEpoch() {
-            assertIgnored(PAIRING, new VmInput.ReservationRefused(GAMMA, E8, "full"));
-            assertIgnored(PAIRING, new VmInput.ReservationRefused(BETA, E7, "full"));
+            assertIgnored(PAIRING, new VmInput.ReservationRefused(GAMMA, EPOCH_8, "full"));
+            assertIgnored(PAIRING, new VmInput.ReservationRefused(BETA, EPOCH_7, "full"));
             assertThat(
                             assertAccepted(
                                             PAIRING,
-                                            new VmInput.ReservationRefused(BETA, E8, "full"))
+                                            new VmInput.ReservationRefused(BETA, EPOCH_8, "full"))
                                     .events())
                     .containsExactly(
                             new VmEvent.NoPeerFound(
-                                    AT, List.of(new PlacementRefusal(BETA, "full", true))));
+                                    NOW, List.of(new PlacementRefusal(BETA, "full", true))));
         }
 
         @Test
         void keepsEarlierRefusalWhenNextCandidateFails() {
             var refusal = new PlacementRefusal(BETA, "full", true);
             var pairing = new Pairing(lockstepVm(), ALPHA_REPLICA, GAMMA, List.of(refusal));
-            var secondary = runRight(E8, GAMMA, I1);
+            var secondary = replicaId(EPOCH_8, GAMMA, INCARNATION_1);
             var syncing =
                     applyEvents(
                             pairing,
-                            assertAccepted(pairing, new VmInput.Reserved(GAMMA, I1, E8)).events());
+                            assertAccepted(pairing, new VmInput.Reserved(GAMMA, INCARNATION_1, EPOCH_8)).events());
             var decision =
                     assertAccepted(
                             syncing, new VmInput.SyncFailed(ALPHA_REPLICA, secondary, "no image"));
 
             assertThat(
                             VmStateMachine.vm(applyEvents(syncing, decision.events()))
-                                    .secondarySearch()
+                                    .pairingAttempts()
                                     .refusals())
                     .containsExactly(refusal, new PlacementRefusal(GAMMA, "no image", true));
         }
@@ -191,17 +191,17 @@ class PairInputsTest {
                                     .actions())
                     .containsExactly(
                             new VmAction.StartReplica(
-                                    runRight(E8, ALPHA, I2), PAIR_SPEC, DiskHistory.HAS_RUN),
-                            new VmAction.Release(BETA, E8));
+                                    replicaId(EPOCH_8, ALPHA, INCARNATION_2), LOCKSTEP_SPEC, DiskHistory.HAS_RUN),
+                            new VmAction.Release(BETA, EPOCH_8));
         }
 
         @Test
         void keepsSecondaryReservationWhenVmStabilizes() {
-            var pairing = new Pairing(lockstepVm().withFailures(1), ALPHA_REPLICA, BETA, List.of());
+            var pairing = new Pairing(lockstepVm().withConsecutiveFailures(1), ALPHA_REPLICA, BETA, List.of());
 
-            assertThat(assertAccepted(pairing, new VmInput.Stabilized(E7)))
+            assertThat(assertAccepted(pairing, new VmInput.Stabilized(EPOCH_7)))
                     .isEqualTo(
-                            Samples.accepted(List.of(new VmEvent.VmStabilized(AT, E7)), List.of()));
+                            Samples.accepted(List.of(new VmEvent.VmStabilized(NOW, EPOCH_7)), List.of()));
         }
 
         @Test
@@ -215,13 +215,13 @@ class PairInputsTest {
                                 new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
             }
             assertIgnored(
-                    SYNCING, new VmInput.PeerLost(STALE_RUN_RIGHT, BETA_REPLICA, "no heartbeat"));
+                    SYNCING, new VmInput.PeerLost(STALE_REPLICA_ID, BETA_REPLICA, "no heartbeat"));
             assertIgnored(
-                    SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_RUN_RIGHT, "no heartbeat"));
+                    SYNCING, new VmInput.PeerLost(BETA_REPLICA, STALE_REPLICA_ID, "no heartbeat"));
         }
 
         @Test
-        void killsSecondaryAndRestartsWhenPrimaryDies() {
+        void killsSecondaryAndRestartsVmWhenPrimaryDies() {
             assertThat(
                             assertAccepted(
                                             SYNCING,
@@ -231,7 +231,7 @@ class PairInputsTest {
                     .containsExactly(
                             KILL_SECONDARY,
                             new VmAction.StartReplica(
-                                    NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
+                                    NEXT_REPLICA_ID, LOCKSTEP_SPEC, DiskHistory.HAS_RUN));
         }
 
         /**
@@ -253,55 +253,55 @@ class PairInputsTest {
     @Nested
     class Timers {
         private static final VmAction SCHEDULE_RETRY =
-                new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7);
+                new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_7);
 
         @Test
         void schedulesRetryAfterFailureOrRefusal() {
             var refusals = List.of(new PlacementRefusal(BETA, "full", true));
             for (var vm :
                     List.of(
-                            lockstepVm().withSecondarySearch(1, List.of()),
-                            lockstepVm().withSecondarySearch(0, refusals))) {
+                            lockstepVm().withPairingAttempts(1, List.of()),
+                            lockstepVm().withPairingAttempts(0, refusals))) {
                 assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA)))
                         .contains(SCHEDULE_RETRY);
             }
         }
 
         @Test
-        void schedulesNoRetryWithoutFailedAttemptOrNeedForPeer() {
+        void schedulesRetryOnlyIfAttemptFailedAndPeerIsNeeded() {
             var unreachable = List.of(new PlacementRefusal(BETA, "not responding", false));
             for (var vm :
                     List.of(
                             lockstepVm(),
-                            lockstepVm().withSecondarySearch(0, unreachable),
+                            lockstepVm().withPairingAttempts(0, unreachable),
                             lockstepVm()
-                                    .with(ProtectionLevel.RESTART)
-                                    .withSecondarySearch(0, unreachable),
-                            lockstepVm().withMirror(BETA_REPLICA).withSecondarySearch(1, List.of()),
+                                    .withLevel(ProtectionLevel.RESTART)
+                                    .withPairingAttempts(0, unreachable),
+                            lockstepVm().withMirror(BETA_REPLICA).withPairingAttempts(1, List.of()),
                             lockstepVm()
                                     .withDesiredState(DesiredState.STOPPED, false)
-                                    .withSecondarySearch(1, List.of()))) {
+                                    .withPairingAttempts(1, List.of()))) {
                 assertThat(VmPendingActions.pendingActions(new Running(vm, ALPHA_REPLICA)))
                         .doesNotContain(SCHEDULE_RETRY);
             }
         }
 
         @Test
-        void schedulesStabilizationAfterEarlierPairFailed() {
-            var scheduleStabilized = new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E8);
+        void schedulesFailureCountResetAfterEarlierPairFailed() {
+            var scheduleReset = new VmAction.ScheduleFailureCountReset(Duration.ofSeconds(60), EPOCH_8);
             var newPair =
                     new Lockstep(
-                            LOCKSTEP.vm().withSecondarySearch(1, List.of()),
+                            LOCKSTEP.vm().withPairingAttempts(1, List.of()),
                             ALPHA_REPLICA,
                             BETA_REPLICA);
 
-            assertThat(VmPendingActions.pendingActions(newPair)).contains(scheduleStabilized);
-            assertThat(assertAccepted(newPair, new VmInput.Stabilized(E8)).events())
-                    .containsExactly(new VmEvent.VmStabilized(AT, E8));
-            assertIgnored(newPair, new VmInput.Stabilized(E7));
+            assertThat(VmPendingActions.pendingActions(newPair)).contains(scheduleReset);
+            assertThat(assertAccepted(newPair, new VmInput.Stabilized(EPOCH_8)).events())
+                    .containsExactly(new VmEvent.VmStabilized(NOW, EPOCH_8));
+            assertIgnored(newPair, new VmInput.Stabilized(EPOCH_7));
             assertThat(VmPendingActions.pendingActions(LOCKSTEP))
-                    .doesNotContain(scheduleStabilized);
-            assertIgnored(LOCKSTEP, new VmInput.Stabilized(E8));
+                    .doesNotContain(scheduleReset);
+            assertIgnored(LOCKSTEP, new VmInput.Stabilized(EPOCH_8));
         }
     }
 
@@ -321,11 +321,11 @@ class PairInputsTest {
 
         @Test
         void ignoresFailuresOfStaleOrUnrelatedReplicas() {
-            failuresOf(runRight(E6, ALPHA, I1))
+            failuresOf(replicaId(EPOCH_6, ALPHA, INCARNATION_1))
                     .forEach(failure -> assertIgnored(LOCKSTEP, failure));
-            failuresOf(runRight(E6, GAMMA, I1))
+            failuresOf(replicaId(EPOCH_6, GAMMA, INCARNATION_1))
                     .forEach(failure -> assertIgnored(LOCKSTEP, failure));
-            assertIgnored(LOCKSTEP, new VmInput.GuestPanicked(STALE_RUN_RIGHT));
+            assertIgnored(LOCKSTEP, new VmInput.GuestPanicked(STALE_REPLICA_ID));
         }
 
         /**
@@ -340,22 +340,22 @@ class PairInputsTest {
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
             assertThat(assertAccepted(LOCKSTEP, ONLY_BETA_UP, stop).actions())
                     .contains(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA));
-            var bothDown = context(downServer(ALPHA, I2), downServer(BETA, I1));
+            var bothDown = context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
             assertThat(assertAccepted(LOCKSTEP, bothDown, stop))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(
                                             new VmEvent.DesiredStateChanged(
-                                                    AT, DesiredState.STOPPED, false)),
+                                                    NOW, DesiredState.STOPPED, false)),
                                     List.of()));
         }
 
         @Test
         void checksPrimaryIncarnationWhenBothServersAreLost() {
-            var bothDown = context(downServer(ALPHA, I2), downServer(BETA, I1));
+            var bothDown = context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
 
             assertThat(assertAccepted(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA)).actions())
-                    .containsExactly(KILL_SECONDARY, new VmAction.CheckIncarnation(ALPHA, I2));
+                    .containsExactly(KILL_SECONDARY, new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
         }
     }
 
@@ -367,30 +367,30 @@ class PairInputsTest {
     class LoserTermination {
         private final VmState unpaired =
                 new Running(
-                        lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
-        private final VmEvent loserEnded = new VmEvent.LoserEnded(AT, BETA_REPLICA, "ServerLost");
+                        lockstepVm().withGrantedEpoch(EPOCH_8).withTerminatingReplica(BETA_REPLICA), ALPHA_REPLICA);
+        private final VmEvent loserEnded = new VmEvent.LoserEnded(NOW, BETA_REPLICA, "ServerLost");
 
         @Test
         void stopsTrackingLoserOnlyWhenItsServerIsLost() {
             assertThat(assertAccepted(unpaired, serverLost(BETA_REPLICA)).events())
                     .containsExactly(loserEnded);
-            assertIgnored(unpaired, serverLost(runRight(E8, GAMMA, I1)));
-            assertIgnored(unpaired, serverLost(runRight(E8, BETA, I2)));
+            assertIgnored(unpaired, serverLost(replicaId(EPOCH_8, GAMMA, INCARNATION_1)));
+            assertIgnored(unpaired, serverLost(replicaId(EPOCH_8, BETA, INCARNATION_2)));
         }
 
         @Test
-        void keepsTrackingLoserWhileItCouldOutliveItsLease() {
-            var vm = lockstepVm().with(E8).withTerminatingReplica(BETA_REPLICA);
+        void tracksLoserUntilPowerOffWhileGoingSoloOrStopping() {
+            var vm = lockstepVm().withGrantedEpoch(EPOCH_8).withTerminatingReplica(BETA_REPLICA);
             for (var state :
                     List.of(
                             new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA),
                             new Stopping(vm, ALPHA_REPLICA, false, false))) {
                 assertIgnored(state, serverLost(BETA_REPLICA));
-                assertIgnored(state, new VmInput.FenceProved(BETA, I1, PROOF));
+                assertIgnored(state, new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF));
                 assertThat(
                                 assertAccepted(
                                                 state,
-                                                new VmInput.FenceProved(BETA, I1, POWER_OFF_PROOF))
+                                                new VmInput.FenceProved(BETA, INCARNATION_1, POWER_OFF_PROOF))
                                         .events())
                         .hasOnlyElementsOfType(VmEvent.LoserEnded.class);
             }

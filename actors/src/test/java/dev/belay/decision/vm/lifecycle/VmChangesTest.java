@@ -2,19 +2,19 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.mirroredVm;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
+import static dev.belay.decision.Samples.replicaId;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.belay.decision.Decision;
@@ -61,7 +61,7 @@ class VmChangesTest {
             new DiskSpec("data", DiskKind.MIRRORED, Optional.empty(), "raw", 64);
 
     /** A stopped VM whose root disk is up to date on alpha. */
-    private static final Vm STOPPED_VM = mirroredVm().withDesiredState(DesiredState.STOPPED, false);
+    private static final Vm STOPPED_VM = vmWithMirroredDisk().withDesiredState(DesiredState.STOPPED, false);
 
     private static final VmState STOPPED = new Stopped(STOPPED_VM);
 
@@ -69,12 +69,12 @@ class VmChangesTest {
         return MIRROR_SPEC.withDisks(List.of(disks));
     }
 
-    private static VmSpec sizedSpec(int cpus, int memoryMiB, int priority) {
+    private static VmSpec specWithCpusMemoryPriority(int cpus, int memoryMiB, int priority) {
         return MIRROR_SPEC.withCpus(cpus).withMemoryMiB(memoryMiB).withPriority(priority);
     }
 
     private static Decision<VmEvent, VmAction> decide(VmState state, VmInput input) {
-        return VmStateMachine.decide(state, BOTH_UP, input);
+        return VmStateMachine.decide(state, BOTH_SERVERS_UP, input);
     }
 
     private static VmState stateAfter(VmState state, VmInput input) {
@@ -95,15 +95,15 @@ class VmChangesTest {
 
     /** Returns the VM after it has started on alpha and stopped again. */
     private static Vm afterRunOnAlpha(Vm vm) {
-        var runRight = runRight(vm.epoch().next(), ALPHA, I2);
+        var replicaId = replicaId(vm.epoch().next(), ALPHA, INCARNATION_2);
         var state =
                 applyEvents(
                         new Waiting(vm, List.of()),
                         List.of(
-                                new VmEvent.RunRightGranted(AT, runRight),
-                                new VmEvent.VmStarted(AT, runRight, ""),
-                                new VmEvent.ReplicaEnded(AT, runRight, "", false),
-                                new VmEvent.VmStopped(AT)));
+                                new VmEvent.StartGranted(NOW, replicaId),
+                                new VmEvent.VmStarted(NOW, replicaId, ""),
+                                new VmEvent.ReplicaEnded(NOW, replicaId, "", false),
+                                new VmEvent.VmStopped(NOW)));
         return ((Stopped) state).vm();
     }
 
@@ -111,8 +111,8 @@ class VmChangesTest {
     class WhileStopped {
         @Test
         void nextStartReservesNewMemorySize() {
-            var requested = sizedSpec(4, 2 * MEMORY_MIB, 0);
-            var changed = stateAfter(STOPPED, new VmInput.ChangeSpec(requested));
+            var requestedSpec = specWithCpusMemoryPriority(4, 2 * MEMORY_MIB, 0);
+            var changed = stateAfter(STOPPED, new VmInput.ChangeSpec(requestedSpec));
 
             assertThat(decide(changed, new VmInput.Start()))
                     .isInstanceOfSatisfying(
@@ -122,8 +122,8 @@ class VmChangesTest {
                                             .isEqualTo(
                                                     List.of(
                                                             new VmAction.Reserve(
-                                                                    ALPHA, E8, 2 * MEMORY_MIB))));
-            assertThat(((Present) changed).vm().spec()).isEqualTo(requested);
+                                                                    ALPHA, EPOCH_8, 2 * MEMORY_MIB))));
+            assertThat(((Present) changed).vm().spec()).isEqualTo(requestedSpec);
         }
 
         @Test
@@ -134,7 +134,7 @@ class VmChangesTest {
 
         /** Only alpha has an up-to-date copy of the existing disk. */
         @Test
-        void createsNewDiskOnServerWithExistingDisks() {
+        void createsNewDiskOnServerThatHoldsExistingDisks() {
             var vm = vmAfterChange(STOPPED, specWithDisks(ROOT_DISK, DATA_DISK));
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
             assertThat(vm.diskHistory().newDiskNames()).containsExactly("data");
@@ -228,15 +228,15 @@ class VmChangesTest {
          */
         @Test
         void recordsLocationOfNewDisksAfterBriefRun() {
-            var runRight = runRight(E8, ALPHA, I2);
+            var replicaId = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
             var stopped =
                     applyEvents(
                             new Waiting(
                                     vmAfterChange(STOPPED, specWithDisks(DATA_DISK)), List.of()),
                             List.of(
-                                    new VmEvent.RunRightGranted(AT, runRight),
-                                    new VmEvent.ReplicaEnded(AT, runRight, "", true),
-                                    new VmEvent.VmStopped(AT)));
+                                    new VmEvent.StartGranted(NOW, replicaId),
+                                    new VmEvent.ReplicaEnded(NOW, replicaId, "", true),
+                                    new VmEvent.VmStopped(NOW)));
             var vm = vmAfterChange(stopped, specWithDisks(DATA_DISK).withCpus(4));
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
             assertThat(
@@ -251,7 +251,7 @@ class VmChangesTest {
         }
 
         @Test
-        void rejectsPlacementThatExcludesServerWithDisks() {
+        void rejectsPlacementThatExcludesServerHoldingDisks() {
             var onlyOnBeta = restrictedTo(MIRROR_SPEC, BETA);
             assertThat(rejectionMessage(STOPPED, new VmInput.ChangeSpec(onlyOnBeta)))
                     .contains("on alpha", "placement.only");
@@ -264,25 +264,25 @@ class VmChangesTest {
 
     @Nested
     class WhileNotStopped {
-        private final VmState running = new Running(mirroredVm(), ALPHA_REPLICA);
+        private final VmState running = new Running(vmWithMirroredDisk(), ALPHA_REPLICA);
 
         @Test
         void hardwareChangeRequiresStop() {
             assertThat(
                             rejectionMessage(
                                     running,
-                                    new VmInput.ChangeSpec(sizedSpec(2, 2 * MEMORY_MIB, 5))))
+                                    new VmInput.ChangeSpec(specWithCpusMemoryPriority(2, 2 * MEMORY_MIB, 5))))
                     .contains("memory, CPUs", "belay vm stop web");
         }
 
         @Test
         void priorityChangesImmediately() {
-            assertThat(decide(running, new VmInput.ChangeSpec(sizedSpec(1, MEMORY_MIB, 5))))
+            assertThat(decide(running, new VmInput.ChangeSpec(specWithCpusMemoryPriority(1, MEMORY_MIB, 5))))
                     .isEqualTo(
                             accepted(
                                     List.of(
                                             new VmEvent.SpecChanged(
-                                                    AT, sizedSpec(1, MEMORY_MIB, 5))),
+                                                    NOW, specWithCpusMemoryPriority(1, MEMORY_MIB, 5))),
                                     List.of()));
         }
 
@@ -294,7 +294,7 @@ class VmChangesTest {
         }
 
         private VmState withSpec(VmState state, VmSpec spec) {
-            return applyEvents(state, List.of(new VmEvent.SpecChanged(AT, spec)));
+            return applyEvents(state, List.of(new VmEvent.SpecChanged(NOW, spec)));
         }
 
         /** A mirror sync does not block the change, because a mirror runs no second guest. */
@@ -302,32 +302,32 @@ class VmChangesTest {
         void changesIsoOfRunningVm() {
             var syncing =
                     new VmState.Syncing(
-                            mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 5);
-            var requested = specWithIso("/b.iso");
+                            vmWithMirroredDisk(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 5);
+            var requestedSpec = specWithIso("/b.iso");
             for (var state : List.of(running, syncing)) {
                 assertThat(
                                 decide(
                                         withSpec(state, specWithIso("/a.iso")),
-                                        new VmInput.ChangeSpec(requested)))
+                                        new VmInput.ChangeSpec(requestedSpec)))
                         .isEqualTo(
                                 accepted(
-                                        List.of(new VmEvent.SpecChanged(AT, requested)),
+                                        List.of(new VmEvent.SpecChanged(NOW, requestedSpec)),
                                         List.of(
                                                 new VmAction.SetIsos(
-                                                        ALPHA_REPLICA, requested.cdroms()))));
-                assertThat(VmPendingActions.pendingActions(withSpec(state, requested)))
-                        .contains(new VmAction.SetIsos(ALPHA_REPLICA, requested.cdroms()));
+                                                        ALPHA_REPLICA, requestedSpec.cdroms()))));
+                assertThat(VmPendingActions.pendingActions(withSpec(state, requestedSpec)))
+                        .contains(new VmAction.SetIsos(ALPHA_REPLICA, requestedSpec.cdroms()));
             }
-            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(requested)))
+            assertThat(rejectionMessage(running, new VmInput.ChangeSpec(requestedSpec)))
                     .contains("its CD drives");
         }
 
         @Test
         void rejectsIsoChangeDuringLockstepOrMigration() {
-            var pair = new VmState.Lockstep(mirroredVm(), ALPHA_REPLICA, BETA_REPLICA);
+            var pair = new VmState.Lockstep(vmWithMirroredDisk(), ALPHA_REPLICA, BETA_REPLICA);
             var migrating =
                     new VmState.Syncing(
-                            mirroredVm(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 5);
+                            vmWithMirroredDisk(), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 5);
 
             assertThat(
                             rejectionMessage(
@@ -344,7 +344,7 @@ class VmChangesTest {
         }
 
         @Test
-        void levelChangeInSpecEqualsSetProtectionLevel() {
+        void changingLevelInSpecActsLikeSetProtectionLevel() {
             assertThat(
                             decide(
                                     running,
@@ -368,8 +368,8 @@ class VmChangesTest {
         /** The VM may have been waiting because it was too large. */
         @Test
         void waitingVmRetriesPlacementAfterChange() {
-            var waiting = new Waiting(mirroredVm(), List.of());
-            assertThat(decide(waiting, new VmInput.ChangeSpec(sizedSpec(1, MEMORY_MIB / 2, 0))))
+            var waiting = new Waiting(vmWithMirroredDisk(), List.of());
+            assertThat(decide(waiting, new VmInput.ChangeSpec(specWithCpusMemoryPriority(1, MEMORY_MIB / 2, 0))))
                     .isInstanceOfSatisfying(
                             Accepted.class,
                             change ->
@@ -377,7 +377,7 @@ class VmChangesTest {
                                             .isEqualTo(
                                                     List.of(
                                                             new VmAction.Reserve(
-                                                                    ALPHA, E8, MEMORY_MIB / 2))));
+                                                                    ALPHA, EPOCH_8, MEMORY_MIB / 2))));
         }
     }
 
@@ -401,8 +401,8 @@ class VmChangesTest {
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
             assertThat(vm.diskHistory().hasRun()).isTrue();
-            assertThat(vm.diskHistory().predecessorEpoch()).isEqualTo(E7);
-            assertThat(vm.diskHistory().owns(E7)).isTrue();
+            assertThat(vm.diskHistory().predecessorEpoch()).isEqualTo(EPOCH_7);
+            assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_7)).isTrue();
             assertThat(vm.diskHistory().orphanedDisks()).isEmpty();
         }
 
@@ -411,7 +411,7 @@ class VmChangesTest {
             var vm = ((Stopped) stateAfter(deleted, createWithFreshDisks)).vm();
 
             assertThat(vm.upToDateServers()).isEmpty();
-            assertThat(vm.diskHistory().owns(E7)).isFalse();
+            assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_7)).isFalse();
             assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
         }
 
@@ -428,10 +428,10 @@ class VmChangesTest {
             assertThat(rejectionMessage(deletedAgain, createWithOrphanedDisks(deletedAgain)))
                     .contains("e8 (root on alpha)", "e7 (root");
             var vm =
-                    ((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain, E7)))
+                    ((Stopped) stateAfter(deletedAgain, createWithOrphanedDisks(deletedAgain, EPOCH_7)))
                             .vm();
-            assertThat(vm.diskHistory().owns(E7)).isTrue();
-            assertThat(vm.diskHistory().owns(E8)).isFalse();
+            assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_7)).isTrue();
+            assertThat(vm.diskHistory().ownsDisksOfEpoch(EPOCH_8)).isFalse();
             assertThat(vm.diskHistory().orphanedDisks()).hasSize(1);
         }
 
@@ -441,15 +441,15 @@ class VmChangesTest {
          */
         @Test
         void vmWithDifferentNameCanInheritDisks() {
-            var available =
+            var availableDisks =
                     new VmInput.AvailableDisks(
                             new VmName("old"), ((Absent) deleted).orphanedDisks());
             var create =
-                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
+                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), availableDisks);
             var vm = ((Stopped) stateAfter(new Absent(Epoch.NONE), create)).vm();
 
             assertThat(vm.upToDateServers()).containsExactly(ALPHA);
-            assertThat(vm.diskHistory().inheritance().orElseThrow().includes(E7)).isTrue();
+            assertThat(vm.diskHistory().inheritance().orElseThrow().includes(EPOCH_7)).isTrue();
             assertThat(vm.diskHistory().inheritedEpochs()).isEmpty();
             assertThat(afterRunOnAlpha(vm).diskHistory().inheritance()).isEmpty();
         }
@@ -460,27 +460,27 @@ class VmChangesTest {
          */
         @Test
         void inheritedDisksAreOrphanedAgainOnlyAfterStartAttempt() {
-            var available =
+            var availableDisks =
                     new VmInput.AvailableDisks(
                             new VmName("old"), ((Absent) deleted).orphanedDisks());
             var create =
-                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), available);
+                    new VmInput.CreateWithDisks(MIRROR_SPEC, false, Optional.empty(), availableDisks);
             var inheritingVm = stateAfter(new Absent(Epoch.NONE), create);
             assertThat(
                             ((Absent) stateAfter(inheritingVm, new VmInput.Delete(false)))
                                     .orphanedDisks())
                     .isEmpty();
 
-            var runRight = runRight(new Epoch(1), ALPHA, I2);
+            var replicaId = replicaId(new Epoch(1), ALPHA, INCARNATION_2);
             var failed =
                     applyEvents(
                             new Waiting(((Stopped) inheritingVm).vm(), List.of()),
                             List.of(
-                                    new VmEvent.RunRightGranted(AT, runRight),
-                                    new VmEvent.StartFailed(AT, runRight, "", true),
-                                    new VmEvent.VmStopped(AT)));
+                                    new VmEvent.StartGranted(NOW, replicaId),
+                                    new VmEvent.StartFailed(NOW, replicaId, "", true),
+                                    new VmEvent.VmStopped(NOW)));
             var deletedAgain = stateAfter(failed, new VmInput.Delete(false));
-            assertThat(((Absent) deletedAgain).orphanedDisks().getFirst().includes(new Epoch(1)))
+            assertThat(((Absent) deletedAgain).orphanedDisks().getFirst().includesEpoch(new Epoch(1)))
                     .isTrue();
             assertThat(
                             ((Stopped)
@@ -494,7 +494,7 @@ class VmChangesTest {
 
         @Test
         void rejectsInheritanceWithoutOrphanedDisks() {
-            assertThat(rejectionMessage(new Absent(E7), createWithOrphanedDisks(new Absent(E7))))
+            assertThat(rejectionMessage(new Absent(EPOCH_7), createWithOrphanedDisks(new Absent(EPOCH_7))))
                     .contains("No orphaned disks", "'web'");
         }
     }
@@ -514,10 +514,10 @@ class VmChangesTest {
 
     @Test
     void allowsOnlineDiskGrowthUnlessFailoverIsDisarmed() {
-        var running = new VmState.Running(mirroredVm(), Samples.ALPHA_REPLICA);
+        var running = new VmState.Running(vmWithMirroredDisk(), Samples.ALPHA_REPLICA);
         var grow = new VmInput.ChangeSpec(specWithDisks(ROOT_DISK.withSizeMiB(500)));
 
-        assertThat(VmStateMachine.vm(stateAfter(running, grow)).isGrowing()).isTrue();
+        assertThat(VmStateMachine.vm(stateAfter(running, grow)).isResizingDisks()).isTrue();
         assertThat(VmStateMachine.decide(running, Samples.FAILOVER_DISARMED, grow))
                 .isInstanceOf(Rejected.class)
                 .asString()
@@ -525,7 +525,7 @@ class VmChangesTest {
     }
 
     @Test
-    void undoRestoresDisksFromBeforeRevert() {
+    void undoOfRevertToBackupRestoresPreviousDisks() {
         var before = afterRunOnAlpha(STOPPED_VM);
         var backupSpec = specWithDisks(ROOT_DISK.withPath("/b/web-1/root.qcow2"));
         var reverted =
@@ -543,9 +543,9 @@ class VmChangesTest {
         var undone = VmStateMachine.vm(stateAfter(new Stopped(reverted), undo));
 
         assertThat(undone.upToDateServers()).isEqualTo(before.upToDateServers());
-        assertThat(undone.diskHistory().owns(before.epoch())).isTrue();
-        assertThat(undone.diskHistory().owns(reverted.epoch())).isFalse();
-        assertThat(undone.diskHistory().orphanedDisks().getFirst().includes(reverted.epoch()))
+        assertThat(undone.diskHistory().ownsDisksOfEpoch(before.epoch())).isTrue();
+        assertThat(undone.diskHistory().ownsDisksOfEpoch(reverted.epoch())).isFalse();
+        assertThat(undone.diskHistory().orphanedDisks().getFirst().includesEpoch(reverted.epoch()))
                 .isTrue();
         assertThat(rejectionMessage(new Stopped(undone), undo)).contains("just changed");
         assertThat(rejectionMessage(new VmState.Running(reverted, Samples.ALPHA_REPLICA), undo))
@@ -575,7 +575,7 @@ class VmChangesTest {
         var rebooting =
                 stateAfter(
                         stateAfter(
-                                new VmState.Running(mirroredVm(), Samples.ALPHA_REPLICA),
+                                new VmState.Running(vmWithMirroredDisk(), Samples.ALPHA_REPLICA),
                                 new VmInput.Stop(true)),
                         new VmInput.Start());
 
@@ -585,7 +585,7 @@ class VmChangesTest {
                         new VmInput.ReplicaGone(Samples.ALPHA_REPLICA, VmInput.Cause.STOPPED, ""));
 
         assertThat(next).isInstanceOf(VmState.Starting.class);
-        assertThat(VmStateMachine.vm(next).failures()).isZero();
+        assertThat(VmStateMachine.vm(next).consecutiveFailures()).isZero();
     }
 
     @Test
@@ -595,7 +595,7 @@ class VmChangesTest {
                         Optional.of(
                                 new AdoptedDomain(
                                         AdoptedDomain.Driver.QEMU, "web", "id", "<old/>", 0)));
-        var stopped = applyEvents(STOPPED, List.of(new VmEvent.SpecChanged(AT, spec)));
+        var stopped = applyEvents(STOPPED, List.of(new VmEvent.SpecChanged(NOW, spec)));
         var edited =
                 spec.withCpus(9)
                         .withAdopted(

@@ -5,22 +5,22 @@ import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_MEMORY_CLAIMED;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.FAILOVER_DISARMED;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
-import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.upServer;
 import static dev.belay.decision.Samples.vm;
 import static dev.belay.decision.Samples.vmInFailover;
@@ -50,7 +50,7 @@ import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.time.Duration;
@@ -70,7 +70,7 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class VmDampingTest {
     private static final FailingOver FAILING_OVER = new FailingOver(vmInFailover(), ALPHA_REPLICA);
-    private static final VmInput FENCE_PROVED = new VmInput.FenceProved(ALPHA, I2, PROOF);
+    private static final VmInput FENCE_PROVED = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
@@ -85,7 +85,7 @@ class VmDampingTest {
     }
 
     private static VmDecisionContext contextWithView(ClusterView view) {
-        return new VmDecisionContext(Samples.AT, "witness", view);
+        return new VmDecisionContext(Samples.NOW, "witness", view);
     }
 
     @Nested
@@ -93,7 +93,7 @@ class VmDampingTest {
         private static final ServerView QUARANTINED_BETA =
                 new ServerView(
                         BETA,
-                        I1,
+                        INCARNATION_1,
                         true,
                         true,
                         false,
@@ -109,7 +109,7 @@ class VmDampingTest {
             assertThat(
                             stateAfter(
                                     FAILING_OVER,
-                                    context(QUARANTINED_BETA, upServer(ALPHA, I2, 2048)),
+                                    context(QUARANTINED_BETA, upServer(ALPHA, INCARNATION_2, 2048)),
                                     FENCE_PROVED))
                     .isInstanceOfSatisfying(
                             Placing.class,
@@ -121,7 +121,7 @@ class VmDampingTest {
             var state =
                     stateAfter(
                             FAILING_OVER,
-                            context(downServer(ALPHA, I2), QUARANTINED_BETA),
+                            context(downServer(ALPHA, INCARNATION_2), QUARANTINED_BETA),
                             FENCE_PROVED);
 
             assertThat(state)
@@ -140,11 +140,11 @@ class VmDampingTest {
          */
         @Test
         void waitsForSuspectServer() {
-            var downAlpha = downServer(ALPHA, I2);
+            var downAlpha = downServer(ALPHA, INCARNATION_2);
             var suspectAlpha =
                     new ServerView(
                             ALPHA,
-                            I2,
+                            INCARNATION_2,
                             true,
                             false,
                             true,
@@ -165,8 +165,8 @@ class VmDampingTest {
 
         @Test
         void existingVmKeepsRunningAndRestartsInPlace() {
-            var running = new Running(enabledVm(), new RunRight(SPEC.name(), E7, BETA, I1));
-            var context = context(QUARANTINED_BETA, downServer(ALPHA, I2));
+            var running = new Running(vmThatShouldRun(), new ReplicaId(SPEC.name(), EPOCH_7, BETA, INCARNATION_1));
+            var context = context(QUARANTINED_BETA, downServer(ALPHA, INCARNATION_2));
 
             assertThat(stateAfter(running, context, new VmInput.Tick())).isEqualTo(running);
             assertThat(
@@ -174,18 +174,18 @@ class VmDampingTest {
                                     running,
                                     context,
                                     new VmInput.ReplicaGone(
-                                            running.runRight(), VmInput.Cause.DIED, "signal 9")))
+                                            running.replicaId(), VmInput.Cause.DIED, "signal 9")))
                     .isInstanceOfSatisfying(
                             Starting.class,
-                            starting -> assertThat(starting.runRight().server()).isEqualTo(BETA));
+                            starting -> assertThat(starting.replicaId().server()).isEqualTo(BETA));
         }
     }
 
     @Nested
     class WhenFailoverIsDisarmed {
         @Test
-        void vmOfFailedServerWaitsAndExplanationShowsDeadline() {
-            var context = disarmedContext(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
+        void vmOfFailedServerWaitsUntilRearmed() {
+            var context = disarmedContext(downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
             var state = stateAfter(FAILING_OVER, context, FENCE_PROVED);
 
             assertThat(state).isInstanceOf(Waiting.class);
@@ -193,7 +193,7 @@ class VmDampingTest {
                     .contains(
                             "beta: automatic failover",
                             "until 2026-11-01T12:30:00Z by ada: new switch");
-            assertThat(stateAfter(state, BOTH_UP, new VmInput.Tick()))
+            assertThat(stateAfter(state, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .as("after failover is rearmed")
                     .isInstanceOf(Placing.class);
         }
@@ -210,7 +210,7 @@ class VmDampingTest {
         void crashedVmRestartsInPlace() {
             var died = new VmInput.ReplicaGone(ALPHA_REPLICA, VmInput.Cause.DIED, "signal 9");
 
-            assertThat(stateAfter(new Running(enabledVm(), ALPHA_REPLICA), FAILOVER_DISARMED, died))
+            assertThat(stateAfter(new Running(vmThatShouldRun(), ALPHA_REPLICA), FAILOVER_DISARMED, died))
                     .isInstanceOf(Starting.class);
         }
 
@@ -218,19 +218,19 @@ class VmDampingTest {
         void repeatedlyFailingVmIsNotRelocated() {
             var backingOff =
                     new BackingOff(
-                            vmInFailover().withFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
+                            vmInFailover().withConsecutiveFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
 
-            assertThat(stateAfter(backingOff, BOTH_UP, new VmInput.BackOffElapsed(E7)))
+            assertThat(stateAfter(backingOff, BOTH_SERVERS_UP, new VmInput.BackOffElapsed(EPOCH_7)))
                     .isInstanceOf(Placing.class);
-            assertThat(stateAfter(backingOff, FAILOVER_DISARMED, new VmInput.BackOffElapsed(E7)))
+            assertThat(stateAfter(backingOff, FAILOVER_DISARMED, new VmInput.BackOffElapsed(EPOCH_7)))
                     .isInstanceOfSatisfying(
                             Starting.class,
-                            starting -> assertThat(starting.runRight().server()).isEqualTo(ALPHA));
+                            starting -> assertThat(starting.replicaId().server()).isEqualTo(ALPHA));
         }
 
         @Test
         void manualStartMayUseAnyServer() {
-            var context = disarmedContext(downServer(ALPHA, I2), upServer(BETA, I1, 4096));
+            var context = disarmedContext(downServer(ALPHA, INCARNATION_2), upServer(BETA, INCARNATION_1, 4096));
 
             assertThat(
                             stateAfter(
@@ -248,9 +248,9 @@ class VmDampingTest {
 
         @Test
         void runningVmIsReportedAsDegraded() {
-            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
-            assertThat(VmExplanation.protection(running, BOTH_UP.view()))
+            assertThat(VmExplanation.protection(running, BOTH_SERVERS_UP.view()))
                     .isEqualTo(VmExplanation.Protection.PROTECTED);
             assertThat(VmExplanation.protection(running, FAILOVER_DISARMED.view()))
                     .isEqualTo(VmExplanation.Protection.DEGRADED);
@@ -263,7 +263,7 @@ class VmDampingTest {
         var fencingSuspended =
                 new ServerView(
                         ALPHA,
-                        I2,
+                        INCARNATION_2,
                         true,
                         false,
                         false,
@@ -276,7 +276,7 @@ class VmDampingTest {
 
         assertThat(
                         VmExplanation.of(
-                                new Running(enabledVm(), ALPHA_REPLICA),
+                                new Running(vmThatShouldRun(), ALPHA_REPLICA),
                                 context(fencingSuspended).view()))
                 .contains("Last seen running on server alpha", "not responding")
                 .contains("belay server confirm-off alpha --yes-i-checked");
@@ -284,13 +284,13 @@ class VmDampingTest {
 
     @Nested
     class WhenCapacityIsLow {
-        private final VmInput backOffElapsed = new VmInput.BackOffElapsed(E7);
-        private final Waiting waiting = new Waiting(enabledVm(), List.of());
+        private final VmInput backOffElapsed = new VmInput.BackOffElapsed(EPOCH_7);
+        private final Waiting waiting = new Waiting(vmThatShouldRun(), List.of());
 
-        private VmDecisionContext contextWithBeta(int freeMiB, MemoryClaim... claims) {
+        private VmDecisionContext contextWithFreeMiBOnBeta(int freeMiB, MemoryClaim... claims) {
             return contextWithView(
                     new ClusterView(
-                            List.of(upServer(BETA, I1, freeMiB)),
+                            List.of(upServer(BETA, INCARNATION_1, freeMiB)),
                             Optional.empty(),
                             List.of(claims)));
         }
@@ -312,13 +312,13 @@ class VmDampingTest {
             for (var name : lowPriorityFirst ? List.of("low", "high") : List.of("high", "low")) {
                 vms.put(name, runningOnAlpha(name, name.equals("high") ? 2 : 1));
             }
-            for (var input : List.of(new VmInput.ServerLost(ALPHA, I2, List.of()), FENCE_PROVED)) {
+            for (var input : List.of(new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()), FENCE_PROVED)) {
                 vms.replaceAll((_, vm) ->
-                        stateAfter(vm, contextWithBeta(3192, claims(vms.values())), input));
+                        stateAfter(vm, contextWithFreeMiBOnBeta(3192, claims(vms.values())), input));
             }
 
             assertThat(vms.get("high")).isInstanceOf(Placing.class);
-            var betaFull = contextWithBeta(192);
+            var betaFull = contextWithFreeMiBOnBeta(192);
             assertThat(vms.get("low"))
                     .isInstanceOfSatisfying(
                             Waiting.class,
@@ -336,8 +336,8 @@ class VmDampingTest {
         private static VmState runningOnAlpha(String name, int priority) {
             var spec = VmSpec.of(new VmName(name), 3000).withPriority(priority);
             return new Running(
-                    Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7),
-                    new RunRight(spec.name(), E7, ALPHA, I2));
+                    Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7),
+                    new ReplicaId(spec.name(), EPOCH_7, ALPHA, INCARNATION_2));
         }
 
         private static MemoryClaim[] claims(Collection<VmState> vms) {
@@ -351,7 +351,7 @@ class VmDampingTest {
             assertThat(
                             stateAfter(
                                     waiting,
-                                    contextWithBeta(4096 + MEMORY_MIB, memoryClaim("db", 10, 4096)),
+                                    contextWithFreeMiBOnBeta(4096 + MEMORY_MIB, memoryClaim("db", 10, 4096)),
                                     backOffElapsed))
                     .isInstanceOf(Placing.class);
         }
@@ -361,24 +361,24 @@ class VmDampingTest {
             var claims =
                     new MemoryClaim[] {memoryClaim("db", 10, 2048), memoryClaim("mail", 5, 2048)};
 
-            assertThat(stateAfter(waiting, contextWithBeta(4096, claims), backOffElapsed))
+            assertThat(stateAfter(waiting, contextWithFreeMiBOnBeta(4096, claims), backOffElapsed))
                     .isInstanceOf(Waiting.class);
             assertThat(
                             stateAfter(
                                     waiting,
-                                    contextWithBeta(4096 + MEMORY_MIB, claims),
+                                    contextWithFreeMiBOnBeta(4096 + MEMORY_MIB, claims),
                                     backOffElapsed))
                     .isInstanceOf(Placing.class);
         }
 
         @Test
-        void ignoresEqualPriorityAndUnsatisfiableClaims() {
+        void ignoresEqualPriorityClaimsAndUnsatisfiableClaims() {
             for (var claim :
                     List.of(
                             memoryClaim("equal", 0, 4096),
                             memoryClaim("refused-there", 10, 4096, BETA),
                             memoryClaim("too-big", 10, 4097))) {
-                assertThat(stateAfter(waiting, contextWithBeta(4096, claim), backOffElapsed))
+                assertThat(stateAfter(waiting, contextWithFreeMiBOnBeta(4096, claim), backOffElapsed))
                         .as("%s", claim)
                         .isInstanceOf(Placing.class);
             }
@@ -387,18 +387,18 @@ class VmDampingTest {
         @Test
         void stopsYieldingAfterTimeout() {
             assertThat(VmPendingActions.pendingActions(waiting))
-                    .contains(new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, E7));
+                    .contains(new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, EPOCH_7));
             assertThat(
                             stateAfter(
                                     waiting,
                                     BETA_MEMORY_CLAIMED,
-                                    new VmInput.PriorityWaitElapsed(E8)))
+                                    new VmInput.PriorityWaitElapsed(EPOCH_8)))
                     .isEqualTo(waiting);
             assertThat(
                             stateAfter(
                                     waiting,
                                     BETA_MEMORY_CLAIMED,
-                                    new VmInput.PriorityWaitElapsed(E7)))
+                                    new VmInput.PriorityWaitElapsed(EPOCH_7)))
                     .isInstanceOf(Placing.class);
         }
 
@@ -410,7 +410,7 @@ class VmDampingTest {
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB));
             assertThat(
                             VmPriority.memoryClaim(
-                                    new Running(enabledVm(), ALPHA_REPLICA), Optional.empty()))
+                                    new Running(vmThatShouldRun(), ALPHA_REPLICA), Optional.empty()))
                     .isEmpty();
             assertThat(
                             VmPriority.memoryClaim(
@@ -421,19 +421,19 @@ class VmDampingTest {
 
         @Test
         void claimsNoMemoryUnlessAwaitingPlacement() {
-            var pairedVm = lockstepVm().with(E8);
+            var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8);
             for (var state :
                     List.of(
                             VmEventHandler.INITIAL_STATE,
-                            new Stopped(enabledVm()),
-                            new Starting(enabledVm(), ALPHA_REPLICA),
+                            new Stopped(vmThatShouldRun()),
+                            new Starting(vmThatShouldRun(), ALPHA_REPLICA),
                             new VmState.Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of()),
                             new VmState.Syncing(
                                     pairedVm, ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0),
                             new VmState.Lockstep(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
                             new VmState.GoingSolo(pairedVm, ALPHA_REPLICA, BETA_REPLICA),
-                            new VmState.Stopping(enabledVm(), ALPHA_REPLICA, false, false),
-                            new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1)))) {
+                            new VmState.Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, false),
+                            new BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1)))) {
                 assertThat(VmPriority.memoryClaim(state, Optional.empty()))
                         .as("%s", state)
                         .isEmpty();
@@ -441,17 +441,17 @@ class VmDampingTest {
         }
 
         @Test
-        void memoryClaimExcludesServersThatRefusedOrHaveOutdatedDisks() {
+        void memoryClaimExcludesServersWithRefusalOrOutdatedDisks() {
             var refusals =
                     List.of(
                             new PlacementRefusal(BETA, "full", true),
                             new PlacementRefusal(ALPHA, "unreachable", false));
 
-            assertThat(VmPriority.memoryClaim(new Waiting(enabledVm(), refusals), Optional.empty()))
+            assertThat(VmPriority.memoryClaim(new Waiting(vmThatShouldRun(), refusals), Optional.empty()))
                     .hasValue(memoryClaim("web", 0, MEMORY_MIB, BETA));
             assertThat(
                             VmPriority.memoryClaim(
-                                    new Waiting(mirroredVm(), List.of()), Optional.empty()))
+                                    new Waiting(vmWithMirroredDisk(), List.of()), Optional.empty()))
                     .hasValueSatisfying(
                             claim -> assertThat(claim.placement().only()).containsExactly(ALPHA));
         }

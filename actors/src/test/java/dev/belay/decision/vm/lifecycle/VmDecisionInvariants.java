@@ -6,12 +6,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.belay.decision.Decision.Accepted;
 import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
 import dev.belay.decision.vm.state.VmState;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import java.util.List;
 import java.util.Optional;
@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 /**
  * Invariants that hold for every accepted decision of the VM state machine.
  *
- * <p>A {@link RunRight} permits one replica (the VM's process on one server) to run. A mirror is a
+ * <p>A {@link ReplicaId} permits one replica (the VM's process on one server) to run. A mirror is a
  * second server's copy of the disks. It is called the disk lender while the guest runs on that copy
  * alone. When a pair of replicas splits, the winner continues solo and the loser is terminated.
  */
@@ -32,78 +32,78 @@ public final class VmDecisionInvariants {
     public static void check(
             VmState initialState, VmInput input, Accepted<VmEvent, VmAction> decision) {
         var state = initialState;
-        Optional<RunRight> activeRunRight = RunRights.current(initialState);
-        Optional<RunRight> grantedRunRight = Optional.empty();
+        Optional<ReplicaId> activeReplicaId = ReplicaIds.current(initialState);
+        Optional<ReplicaId> grantedReplicaId = Optional.empty();
         for (var event : decision.events()) {
             var epochBeforeEvent = VmStateMachine.lastEpoch(state);
             var stateBeforeEvent = state;
             state = VmEventHandler.apply(state, event);
             switch (event) {
-                case VmEvent.RunRightGranted(_, var runRight) -> {
+                case VmEvent.StartGranted(_, var replicaId) -> {
                     var upToDate = upToDateServers(stateBeforeEvent);
-                    assertThat(upToDate.isEmpty() || upToDate.contains(runRight.server()))
-                            .as("%s is on a server with up-to-date disks: %s", runRight, upToDate)
+                    assertThat(upToDate.isEmpty() || upToDate.contains(replicaId.server()))
+                            .as("%s is on a server with up-to-date disks: %s", replicaId, upToDate)
                             .isTrue();
-                    assertThat(activeRunRight)
-                            .as("no other run right may be active when %s is granted", runRight)
+                    assertThat(activeReplicaId)
+                            .as("no other run right may be active when %s is granted", replicaId)
                             .isEmpty();
-                    assertThat(runRight.epoch())
+                    assertThat(replicaId.epoch())
                             .as("the epoch increases by one")
                             .isEqualTo(epochBeforeEvent.next());
-                    assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(runRight.epoch());
-                    activeRunRight = Optional.of(runRight);
-                    grantedRunRight = activeRunRight;
+                    assertThat(VmStateMachine.lastEpoch(state)).isEqualTo(replicaId.epoch());
+                    activeReplicaId = Optional.of(replicaId);
+                    grantedReplicaId = activeReplicaId;
                 }
-                case VmEvent.ReplicaEnded(_, var runRight, _, _) -> {
-                    assertThat(activeRunRight).contains(runRight);
-                    assertThat(isTerminationReport(input, runRight))
-                            .as("%s must show that %s has terminated", input, runRight)
+                case VmEvent.ReplicaEnded(_, var replicaId, _, _) -> {
+                    assertThat(activeReplicaId).contains(replicaId);
+                    assertThat(isTerminationReport(input, replicaId))
+                            .as("%s must show that %s has terminated", input, replicaId)
                             .isTrue();
-                    assertOtherCopiesOutdated(state, stateBeforeEvent, runRight);
-                    activeRunRight = Optional.empty();
+                    assertOtherCopiesOutdated(state, stateBeforeEvent, replicaId);
+                    activeReplicaId = Optional.empty();
                 }
-                case VmEvent.StartFailed(_, var runRight, _, _) -> {
-                    assertThat(activeRunRight).contains(runRight);
+                case VmEvent.StartFailed(_, var replicaId, _, _) -> {
+                    assertThat(activeReplicaId).contains(replicaId);
                     assertThat(input)
                             .isInstanceOfSatisfying(
                                     VmInput.ReplicaStartFailed.class,
                                     failed -> {
-                                        assertThat(failed.runRight()).isEqualTo(runRight);
+                                        assertThat(failed.replicaId()).isEqualTo(replicaId);
                                         assertThat(failed.neverRan()).isTrue();
                                     });
                     assertThat(upToDateServers(state)).isEqualTo(upToDateServers(stateBeforeEvent));
-                    activeRunRight = Optional.empty();
+                    activeReplicaId = Optional.empty();
                 }
-                case VmEvent.FailoverBegan(_, _, _, var lostReplica, var fencing)
-                        when fencing
+                case VmEvent.FailoverBegan(_, _, _, var lostReplica, var needsFencing)
+                        when needsFencing
                                 && (stateBeforeEvent instanceof VmState.Starting
                                         || stateBeforeEvent instanceof VmState.Stopping) ->
                         assertOtherCopiesOutdated(state, stateBeforeEvent, lostReplica);
-                case VmEvent.VmStarted(_, var runRight, _) -> {
+                case VmEvent.VmStarted(_, var replicaId, _) -> {
                     assertThat(mirror(stateBeforeEvent)).isEmpty();
-                    assertOtherCopiesOutdated(state, stateBeforeEvent, runRight);
+                    assertOtherCopiesOutdated(state, stateBeforeEvent, replicaId);
                 }
-                case VmEvent.LossProved(_, var runRight, _) -> {
-                    assertThat(activeRunRight).contains(runRight);
+                case VmEvent.LossProved(_, var replicaId, _) -> {
+                    assertThat(activeReplicaId).contains(replicaId);
                     assertThat(input)
                             .isInstanceOfSatisfying(
                                     VmInput.FenceProved.class,
                                     proved -> {
-                                        assertThat(proved.server()).isEqualTo(runRight.server());
+                                        assertThat(proved.server()).isEqualTo(replicaId.server());
                                         assertThat(
-                                                        runRight.incarnation()
+                                                        replicaId.incarnation()
                                                                 .isAfter(proved.incarnation()))
                                                 .isFalse();
                                     });
-                    activeRunRight = Optional.empty();
+                    activeReplicaId = Optional.empty();
                 }
                 case VmEvent.PairGranted(_, var primary, var secondary) -> {
                     assertThat(
-                                    VmStateMachine.vm(state).isGrowing()
+                                    VmStateMachine.vm(state).isResizingDisks()
                                             && diskLender(stateBeforeEvent).isEmpty())
                             .as("no second disk copy may be created during a resize")
                             .isFalse();
-                    assertThat(activeRunRight).contains(primary);
+                    assertThat(activeReplicaId).contains(primary);
                     // A VM with a disk lender may pair only with that lender, which keeps its
                     // epoch.
                     assertThat(diskLender(stateBeforeEvent).orElse(secondary)).isEqualTo(secondary);
@@ -148,7 +148,7 @@ public final class VmDecisionInvariants {
                     assertThat(upToDateServers(state)).contains(mirror.server());
                 }
                 case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) -> {
-                    assertThat(activeRunRight).contains(primary);
+                    assertThat(activeReplicaId).contains(primary);
                     assertThat(mirror(stateBeforeEvent)).contains(mirror);
                     assertThat(diskLender(stateBeforeEvent)).isEmpty();
                     assertThat(diskLender(state)).contains(mirror);
@@ -156,15 +156,15 @@ public final class VmDecisionInvariants {
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
                         when diskLender(stateBeforeEvent).isPresent() -> {
                     assertThat(input).isEqualTo(new VmInput.GuestSent(loser, winner));
-                    assertThat(activeRunRight).contains(loser);
+                    assertThat(activeReplicaId).contains(loser);
                     assertThat(diskLender(stateBeforeEvent)).contains(winner);
                     assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
                     assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
-                    activeRunRight = Optional.of(winner);
+                    activeReplicaId = Optional.of(winner);
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _)
                         when mirror(stateBeforeEvent).isPresent() -> {
-                    assertThat(activeRunRight)
+                    assertThat(activeReplicaId)
                             .as("only the replica that runs the guest can win")
                             .contains(winner);
                     assertThat(mirror(stateBeforeEvent)).contains(loser);
@@ -178,7 +178,7 @@ public final class VmDecisionInvariants {
                     assertThat(winner).isEqualTo(syncing.secondary());
                     assertThat(loser).isEqualTo(syncing.primary());
                     assertThat(VmStateMachine.vm(state).terminatingReplicas()).contains(loser);
-                    activeRunRight = Optional.of(winner);
+                    activeReplicaId = Optional.of(winner);
                 }
                 case VmEvent.SoloGranted(_, var winner, var loser, _) -> {
                     assertThat(stateBeforeEvent)
@@ -189,25 +189,25 @@ public final class VmDecisionInvariants {
                                                     .containsExactlyInAnyOrder(
                                                             pair.primary(), pair.secondary()));
                     assertThat(upToDateServers(state)).isEqualTo(Set.of(winner.server()));
-                    activeRunRight = Optional.of(winner);
+                    activeReplicaId = Optional.of(winner);
                 }
-                case VmEvent.LoserEnded(_, var runRight, _) -> {
+                case VmEvent.LoserEnded(_, var replicaId, _) -> {
                     assertThat(VmStateMachine.vm(stateBeforeEvent).terminatingReplicas())
-                            .contains(runRight);
+                            .contains(replicaId);
                     assertThat(
                                     stateBeforeEvent instanceof VmState.FailingOver
-                                            ? input.equals(new VmInput.PeerVouchExpired(runRight))
-                                            : isTerminationReport(input, runRight)
-                                                    || isSuperseded(input, runRight)
+                                            ? input.equals(new VmInput.DeadlineExtensionExpired(replicaId))
+                                            : isTerminationReport(input, replicaId)
+                                                    || reportsNewerReplica(input, replicaId)
                                                     || input instanceof VmInput.ServerLost
                                                     || input instanceof VmInput.FenceProved)
-                            .as("%s must show that %s has terminated", input, runRight)
+                            .as("%s must show that %s has terminated", input, replicaId)
                             .isTrue();
                 }
                 case VmEvent.VmReverted _ -> {
-                    assertThat(activeRunRight).isEmpty();
+                    assertThat(activeReplicaId).isEmpty();
                     assertThat(upToDateServers(state)).isEmpty();
-                    assertThat(VmStateMachine.vm(state).diskHistory().owns(epochBeforeEvent))
+                    assertThat(VmStateMachine.vm(state).diskHistory().ownsDisksOfEpoch(epochBeforeEvent))
                             .as("a reverted VM must not own an old disk copy")
                             .isFalse();
                 }
@@ -225,9 +225,9 @@ public final class VmDecisionInvariants {
                                 .as("%s", event)
                                 .isEqualTo(epochBeforeEvent);
             }
-            assertThat(RunRights.current(state))
+            assertThat(ReplicaIds.current(state))
                     .as("the active run right after %s", event)
-                    .isEqualTo(activeRunRight);
+                    .isEqualTo(activeReplicaId);
             if (state instanceof VmState.Present present) {
                 assertThat(
                                 present.vm().mirror().isEmpty()
@@ -242,34 +242,34 @@ public final class VmDecisionInvariants {
                         .isTrue();
                 assertThat(present.vm().terminatingReplicas())
                         .as("a terminating replica never becomes active again: %s", state)
-                        .noneMatch(runRight ->
-                                RunRights.current(present).filter(runRight::equals).isPresent()
-                                        || RunRights.secondary(present)
-                                                .filter(runRight::equals)
+                        .noneMatch(replicaId ->
+                                ReplicaIds.current(present).filter(replicaId::equals).isPresent()
+                                        || ReplicaIds.secondary(present)
+                                                .filter(replicaId::equals)
                                                 .isPresent());
             }
         }
-        assertThat(mirror(state).isEmpty() || RunRights.current(state).isPresent())
+        assertThat(mirror(state).isEmpty() || ReplicaIds.current(state).isPresent())
                 .as("a mirror requires an active run right: %s", state)
                 .isTrue();
         for (var action : decision.actions()) {
             switch (action) {
-                case VmAction.StartReplica(var runRight, _, _) ->
-                        assertThat(grantedRunRight).contains(runRight);
-                case VmAction.StopReplica(var runRight, _) ->
-                        assertThat(runRight.epoch().isAfter(VmStateMachine.lastEpoch(initialState)))
+                case VmAction.StartReplica(var replicaId, _, _) ->
+                        assertThat(grantedReplicaId).contains(replicaId);
+                case VmAction.StopReplica(var replicaId, _) ->
+                        assertThat(replicaId.epoch().isAfter(VmStateMachine.lastEpoch(initialState)))
                                 .isFalse();
                 case VmAction.GoSolo(var winner, var loser) -> {
-                    assertThat(activeRunRight).as("%s", action).contains(winner);
+                    assertThat(activeReplicaId).as("%s", action).contains(winner);
                     assertThat(loser).isNotEqualTo(winner);
-                    assertThat(RunRights.secondary(state)).isNotEqualTo(Optional.of(loser));
-                    assertThat(RunRights.secondary(state).isEmpty() || mirror(state).isPresent())
+                    assertThat(ReplicaIds.secondary(state)).isNotEqualTo(Optional.of(loser));
+                    assertThat(ReplicaIds.secondary(state).isEmpty() || mirror(state).isPresent())
                             .as("%s on %s", action, state)
                             .isTrue();
                 }
                 case VmAction.PrepareSecondary(var secondary, var primary, _, _, _) -> {
-                    assertThat(activeRunRight).contains(primary);
-                    assertThat(RunRights.secondary(state)).contains(secondary);
+                    assertThat(activeReplicaId).contains(primary);
+                    assertThat(ReplicaIds.secondary(state)).contains(secondary);
                 }
                 // The secondary is asked to confirm the sync only after the primary has reported
                 // completion. Its reply therefore means that both sides are done (safety.md 22).
@@ -282,8 +282,8 @@ public final class VmDecisionInvariants {
                                             assertThat(completed.secondary()).isEqualTo(secondary);
                                         });
                 case VmAction.StartSync(var primary, var secondary, _) -> {
-                    assertThat(activeRunRight).contains(primary);
-                    assertThat(RunRights.secondary(state)).contains(secondary);
+                    assertThat(activeReplicaId).contains(primary);
+                    assertThat(ReplicaIds.secondary(state)).contains(secondary);
                 }
                 default -> {}
             }
@@ -298,29 +298,29 @@ public final class VmDecisionInvariants {
      * writes count as up to date.
      */
     private static void assertOtherCopiesOutdated(
-            VmState state, VmState before, RunRight runRight) {
-        if (VmStateMachine.vm(state).spec().isMirrored()) {
+            VmState after, VmState before, ReplicaId writer) {
+        if (VmStateMachine.vm(after).spec().isMirrored()) {
             var expected =
                     Stream.concat(
                                     diskLender(before).isPresent()
                                             ? Stream.of()
-                                            : Stream.of(runRight),
+                                            : Stream.of(writer),
                                     mirror(before).stream())
-                            .map(RunRight::server)
+                            .map(ReplicaId::server)
                             .collect(Collectors.toSet());
-            assertThat(upToDateServers(state))
-                    .as("up-to-date servers after %s may have written", runRight)
+            assertThat(upToDateServers(after))
+                    .as("up-to-date servers after %s may have written", writer)
                     .isEqualTo(expected);
         }
     }
 
-    private static Optional<RunRight> diskLender(VmState state) {
+    private static Optional<ReplicaId> diskLender(VmState state) {
         return state instanceof VmState.Present present
                 ? present.vm().diskLender()
                 : Optional.empty();
     }
 
-    private static Optional<RunRight> mirror(VmState state) {
+    private static Optional<ReplicaId> mirror(VmState state) {
         return state instanceof VmState.Present present ? present.vm().mirror() : Optional.empty();
     }
 
@@ -328,17 +328,17 @@ public final class VmDecisionInvariants {
         return state instanceof VmState.Present present ? present.vm().upToDateServers() : Set.of();
     }
 
-    private static boolean isSuperseded(VmInput input, RunRight runRight) {
+    private static boolean reportsNewerReplica(VmInput input, ReplicaId replicaId) {
         return input instanceof VmInput.ReplicaStarted(var newer, _, _)
-                && newer.server().equals(runRight.server())
-                && newer.incarnation().equals(runRight.incarnation())
-                && newer.epoch().isAfter(runRight.epoch());
+                && newer.server().equals(replicaId.server())
+                && newer.incarnation().equals(replicaId.incarnation())
+                && newer.epoch().isAfter(replicaId.epoch());
     }
 
-    private static boolean isTerminationReport(VmInput input, RunRight runRight) {
+    private static boolean isTerminationReport(VmInput input, ReplicaId replicaId) {
         return switch (input) {
-            case VmInput.ReplicaGone(var terminated, _, _) -> terminated.equals(runRight);
-            case VmInput.ReplicaStartFailed(var failed, _, _, _) -> failed.equals(runRight);
+            case VmInput.ReplicaGone(var terminated, _, _) -> terminated.equals(replicaId);
+            case VmInput.ReplicaStartFailed(var failed, _, _, _) -> failed.equals(replicaId);
             default -> false;
         };
     }

@@ -1,13 +1,13 @@
 package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,14 +36,14 @@ import org.junit.jupiter.api.Test;
 
 /** Tests a VM whose guest powers itself off, or is running but unhealthy. */
 class VmGuestTest {
-    private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
     private static final Lockstep LOCKSTEP =
-            new Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+            new Lockstep(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
     private static final VmInput POWERED_OFF =
             new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.POWERED_OFF, "the guest powered off");
 
     private static Accepted<VmEvent, VmAction> assertAccepted(VmState state, VmInput input) {
-        var decision = VmStateMachine.decide(state, BOTH_UP, input);
+        var decision = VmStateMachine.decide(state, BOTH_SERVERS_UP, input);
         assertThat(decision).as("%s on %s", input, state).isInstanceOf(Accepted.class);
         return (Accepted<VmEvent, VmAction>) decision;
     }
@@ -57,8 +57,8 @@ class VmGuestTest {
                         SPEC.withShutdown(new ShutdownPolicy(OnPowerOff.RESTART, 600)),
                         DesiredState.RUNNING,
                         new Epoch(6))
-                .with(ALPHA_REPLICA.epoch())
-                .withRunRecorded();
+                .withGrantedEpoch(ALPHA_REPLICA.epoch())
+                .withGuestRunRecorded();
     }
 
     @Nested
@@ -70,13 +70,13 @@ class VmGuestTest {
             assertThat(stopped)
                     .isInstanceOfSatisfying(
                             Stopped.class,
-                            s -> {
-                                assertThat(s.vm().desired()).isEqualTo(DesiredState.STOPPED);
-                                assertThat(s.vm().failures()).isZero();
-                                assertThat(s.vm().failoverCount()).isZero();
+                            state -> {
+                                assertThat(state.vm().desired()).isEqualTo(DesiredState.STOPPED);
+                                assertThat(state.vm().consecutiveFailures()).isZero();
+                                assertThat(state.vm().failoverCount()).isZero();
                             });
-            assertThat(VmExplanation.of(stopped, BOTH_UP.view()))
-                    .startsWith("Stopped at " + AT + ": the guest powered off.");
+            assertThat(VmExplanation.of(stopped, BOTH_SERVERS_UP.view()))
+                    .startsWith("Stopped at " + NOW + ": the guest powered off.");
         }
 
         @Test
@@ -100,7 +100,7 @@ class VmGuestTest {
             assertThat(VmStateMachine.vm(starting).failoverCount())
                     .as("a power-off is not a failover")
                     .isZero();
-            assertThat(VmStateMachine.vm(starting).failures())
+            assertThat(VmStateMachine.vm(starting).consecutiveFailures())
                     .as("a power-off still increases the restart backoff")
                     .isEqualTo(1);
         }
@@ -139,7 +139,7 @@ class VmGuestTest {
             assertThat(
                             VmStateMachine.decide(
                                     LOCKSTEP,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.LockstepGuestPoweredOff(BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
         }
@@ -155,13 +155,13 @@ class VmGuestTest {
             var unhealthy = stateAfter(RUNNING, report);
 
             assertThat(unhealthy).isInstanceOf(Running.class);
-            assertThat(VmExplanation.of(unhealthy, BOTH_UP.view()))
-                    .startsWith("Since " + AT + ": disk 'data' is full. Running on");
-            assertThat(VmExplanation.protection(RUNNING, BOTH_UP.view()))
+            assertThat(VmExplanation.of(unhealthy, BOTH_SERVERS_UP.view()))
+                    .startsWith("Since " + NOW + ": disk 'data' is full. Running on");
+            assertThat(VmExplanation.protection(RUNNING, BOTH_SERVERS_UP.view()))
                     .isEqualTo(VmExplanation.Protection.PROTECTED);
-            assertThat(VmExplanation.protection(unhealthy, BOTH_UP.view()))
+            assertThat(VmExplanation.protection(unhealthy, BOTH_SERVERS_UP.view()))
                     .isEqualTo(VmExplanation.Protection.DEGRADED);
-            assertThat(VmStateMachine.decide(unhealthy, BOTH_UP, report))
+            assertThat(VmStateMachine.decide(unhealthy, BOTH_SERVERS_UP, report))
                     .isInstanceOf(Ignored.class);
             assertThat(VmPendingActions.pendingActions(unhealthy))
                     .contains(new VmAction.CheckGuestHealth(ALPHA_REPLICA));
@@ -180,7 +180,7 @@ class VmGuestTest {
             assertThat(
                             VmStateMachine.decide(
                                     RUNNING,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.GuestHealthReported(BETA_REPLICA, PROBLEM)))
                     .isInstanceOf(Ignored.class);
         }
@@ -200,11 +200,11 @@ class VmGuestTest {
                             new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, killReason));
 
             assertThat(decision.events())
-                    .contains(new VmEvent.ReplicaEnded(AT, ALPHA_REPLICA, killReason, false));
+                    .contains(new VmEvent.ReplicaEnded(NOW, ALPHA_REPLICA, killReason, false));
             assertThat(
                             VmExplanation.of(
-                                    applyEvents(withProblem, decision.events()), BOTH_UP.view()))
-                    .startsWith("Stopped at " + AT + ": " + killReason);
+                                    applyEvents(withProblem, decision.events()), BOTH_SERVERS_UP.view()))
+                    .startsWith("Stopped at " + NOW + ": " + killReason);
         }
     }
 
@@ -215,7 +215,7 @@ class VmGuestTest {
                 stateAfter(
                         stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "stopped"));
 
-        assertThat(VmExplanation.of(stopped, BOTH_UP.view())).startsWith("Stopped as requested.");
+        assertThat(VmExplanation.of(stopped, BOTH_SERVERS_UP.view())).startsWith("Stopped as requested.");
         assertThat(VmPendingActions.pendingActions(stopped)).isEqualTo(List.of());
     }
 }

@@ -3,7 +3,7 @@ package dev.belay.decision.vm.lifecycle;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.WEB;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -30,7 +30,7 @@ import org.junit.jupiter.api.Test;
  * configurations.
  */
 class VmLevelsTest {
-    private static VmSpec spec(int deviceCount, DiskKind kind, ServerName... allowedServers) {
+    private static VmSpec lockstepSpec(int deviceCount, DiskKind kind, ServerName... allowedServers) {
         var disk = new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0);
         var nic = new NicSpec("br0", "52:54:00:00:00:01", Optional.empty());
         return VmSpec.of(WEB, MEMORY_MIB)
@@ -44,25 +44,25 @@ class VmLevelsTest {
 
     @Test
     void lockstepRequiresMirroredDisksAndTwoServers() {
-        assertThat(VmLevels.unsupportedReason(spec(1, DiskKind.MIRRORED, ALPHA, BETA))).isEmpty();
-        assertThat(VmLevels.unsupportedReason(spec(1, DiskKind.LOCAL)))
+        assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.MIRRORED, ALPHA, BETA))).isEmpty();
+        assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.LOCAL)))
                 .hasValueSatisfying(reason -> assertThat(reason).contains("disk 'root' is LOCAL"));
-        assertThat(VmLevels.unsupportedReason(spec(1, DiskKind.MIRRORED, ALPHA)))
+        assertThat(VmLevels.unsupportedReason(lockstepSpec(1, DiskKind.MIRRORED, ALPHA)))
                 .hasValueSatisfying(reason -> assertThat(reason).contains("lists only alpha"));
     }
 
     @Test
     void warnsAboutMoreThanTwoCpusDisksOrNics() {
-        assertThat(explanation(spec(2, DiskKind.MIRRORED))).doesNotContain("tested");
-        assertThat(explanation(spec(3, DiskKind.MIRRORED)))
+        assertThat(explanation(lockstepSpec(2, DiskKind.MIRRORED))).doesNotContain("tested");
+        assertThat(explanation(lockstepSpec(3, DiskKind.MIRRORED)))
                 .startsWith("Running on server alpha")
                 .contains("3 CPUs", "3 disks", "3 NICs");
-        assertThat(explanation(spec(3, DiskKind.MIRRORED).atLevel(ProtectionLevel.RESTART)))
+        assertThat(explanation(lockstepSpec(3, DiskKind.MIRRORED).atLevel(ProtectionLevel.RESTART)))
                 .doesNotContain("tested");
     }
 
     private static String explanation(VmSpec spec) {
-        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(ALPHA_REPLICA.epoch());
-        return VmExplanation.of(new Running(vm, ALPHA_REPLICA), BOTH_UP.view());
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(ALPHA_REPLICA.epoch());
+        return VmExplanation.of(new Running(vm, ALPHA_REPLICA), BOTH_SERVERS_UP.view());
     }
 }

@@ -2,21 +2,21 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.PAIR_ADDRESS;
-import static dev.belay.decision.Samples.PAIR_SPEC;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
@@ -41,7 +41,7 @@ import dev.belay.decision.vm.explanation.VmExplanation;
 import dev.belay.decision.vm.explanation.VmExplanation.Protection;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmEventHandler;
@@ -55,7 +55,7 @@ import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.ProtectionLevel;
 import java.time.Duration;
 import java.util.List;
@@ -73,10 +73,10 @@ class VmLockstepTest {
     private static final Pairing PAIRING =
             new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
-            new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+            new Syncing(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
-                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
@@ -94,28 +94,28 @@ class VmLockstepTest {
     }
 
     private static VmState stateAfter(VmState state, VmInput input) {
-        return stateAfter(state, BOTH_UP, input);
+        return stateAfter(state, BOTH_SERVERS_UP, input);
     }
 
-    private static VmInput serverLost(RunRight runRight) {
-        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
+    private static VmInput serverLost(ReplicaId replicaId) {
+        return new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
     }
 
     @Nested
     class InitialSync {
         @Test
         void secondaryReservesTwiceTheVmMemory() {
-            assertThat(assertAccepted(RUNNING, BOTH_UP, new VmInput.Tick()))
+            assertThat(assertAccepted(RUNNING, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .isEqualTo(
                             Samples.accepted(
-                                    List.of(new VmEvent.PairingTried(AT, BETA, List.of())),
-                                    List.of(new VmAction.Reserve(BETA, E8, 2 * MEMORY_MIB))));
+                                    List.of(new VmEvent.PairingTried(NOW, BETA, List.of())),
+                                    List.of(new VmAction.Reserve(BETA, EPOCH_8, 2 * MEMORY_MIB))));
         }
 
         @Test
-        void secondaryGetsNewEpochAndGrantHasJournalGuard() {
-            var granted = new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA);
-            assertThat(assertAccepted(PAIRING, BOTH_UP, new VmInput.Reserved(BETA, I1, E8)))
+        void secondaryGetsNewEpochGuardedByServerIncarnation() {
+            var granted = new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA);
+            assertThat(assertAccepted(PAIRING, BOTH_SERVERS_UP, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(granted),
@@ -124,9 +124,9 @@ class VmLockstepTest {
                                                     BETA_REPLICA,
                                                     ALPHA_REPLICA,
                                                     PairPurpose.LOCKSTEP,
-                                                    PAIR_SPEC,
+                                                    LOCKSTEP_SPEC,
                                                     DiskHistory.HAS_RUN))));
-            assertThat(granted.guards()).containsExactly(new JournalGuard.Grants(BETA, I1));
+            assertThat(granted.guards()).containsExactly(new JournalGuard.Grants(BETA, INCARNATION_1));
         }
 
         @Test
@@ -134,7 +134,7 @@ class VmLockstepTest {
             assertThat(
                             assertAccepted(
                                     SYNCING,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SecondaryReady(BETA_REPLICA, PAIR_ADDRESS)))
                     .isEqualTo(
                             Samples.accepted(
@@ -148,12 +148,12 @@ class VmLockstepTest {
         @Test
         void primaryGoesSoloAfterLosingPeerDuringSync() {
             var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs");
-            assertThat(assertAccepted(SYNCING, BOTH_UP, peerLost).actions())
+            assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, peerLost).actions())
                     .containsExactly(
                             new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
-            var solo = stateAfter(SYNCING, peerLost);
-            assertThat(solo).isInstanceOf(GoingSolo.class);
-            assertThat(VmPendingActions.pendingActions(solo))
+            var goingSolo = stateAfter(SYNCING, peerLost);
+            assertThat(goingSolo).isInstanceOf(GoingSolo.class);
+            assertThat(VmPendingActions.pendingActions(goingSolo))
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
         }
 
@@ -163,7 +163,7 @@ class VmLockstepTest {
             assertThat(
                             assertAccepted(
                                     SYNCING,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SyncCompleted(
                                             ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isEqualTo(
@@ -172,7 +172,7 @@ class VmLockstepTest {
                                     List.of(
                                             new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA),
                                             new VmAction.ScheduleSyncTimeout(
-                                                    Duration.ofSeconds(10), E8))));
+                                                    Duration.ofSeconds(10), EPOCH_8))));
         }
 
         /**
@@ -189,66 +189,66 @@ class VmLockstepTest {
                                     BETA_REPLICA,
                                     ALPHA_REPLICA,
                                     PairPurpose.LOCKSTEP,
-                                    PAIR_SPEC,
+                                    LOCKSTEP_SPEC,
                                     DiskHistory.HAS_RUN));
             for (int attempt = 0; attempt < 2; attempt++) {
-                assertThat(assertAccepted(SYNCING, BOTH_UP, ready).actions())
+                assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, ready).actions())
                         .contains(
                                 new VmAction.StartSync(ALPHA_REPLICA, BETA_REPLICA, PAIR_ADDRESS));
-                assertThat(assertAccepted(SYNCING, BOTH_UP, syncCompleted).actions())
+                assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, syncCompleted).actions())
                         .contains(new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
             }
         }
 
         @Test
         void dropsSecondaryThatDoesNotConfirmInTime() {
-            var decision = assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncTimedOut(E8));
+            var decision = assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
             assertThat(decision.actions())
                     .containsExactly(
                             new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
-            var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
-            assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
+            var goingSolo = (GoingSolo) applyEvents(SYNCING, decision.events());
+            assertThat(goingSolo.vm().upToDateServers()).containsExactly(ALPHA);
             var unpaired =
-                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
-            assertThat(VmExplanation.of(unpaired, BOTH_UP.view()))
+                    stateAfter(goingSolo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            assertThat(VmExplanation.of(unpaired, BOTH_SERVERS_UP.view()))
                     .contains("beta: the second server did not confirm within 10 s");
             var cleanedUp =
                     stateAfter(unpaired, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8)))
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
         }
 
         @Test
         void ignoresStaleTimeoutAndConfirmation() {
-            var newSecondary = new RunRight(ALPHA_REPLICA.vm(), E8.next(), BETA, I1);
+            var newSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8.next(), BETA, INCARNATION_1);
             var syncing =
                     new Syncing(
-                            lockstepVm().with(E8.next()),
+                            lockstepVm().withGrantedEpoch(EPOCH_8.next()),
                             ALPHA_REPLICA,
                             newSecondary,
                             SyncStage.LOCKSTEP,
                             100);
-            assertThat(VmStateMachine.decide(syncing, BOTH_UP, new VmInput.SyncTimedOut(E8)))
+            assertThat(VmStateMachine.decide(syncing, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8)))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
                                     syncing,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isInstanceOf(Ignored.class);
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, new VmInput.SyncTimedOut(E8)))
+            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8)))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
-        void bothCopiesAreUpToDateInLockstep() {
+        void bothDiskCopiesAreUpToDateInLockstep() {
             var state =
                     (Lockstep)
                             stateAfter(
                                     SYNCING,
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
             assertThat(state.vm().upToDateServers()).containsExactly(ALPHA, BETA);
-            assertThat(VmExplanation.protection(state, BOTH_UP.view()))
+            assertThat(VmExplanation.protection(state, BOTH_SERVERS_UP.view()))
                     .isEqualTo(Protection.PROTECTED);
         }
 
@@ -261,7 +261,7 @@ class VmLockstepTest {
             assertThat(
                             assertAccepted(
                                             SYNCING,
-                                            BOTH_UP,
+                                            BOTH_SERVERS_UP,
                                             new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA))
                                     .actions())
                     .contains(
@@ -281,26 +281,26 @@ class VmLockstepTest {
 
         @Test
         void ignoresReportsAboutEarlierPair() {
-            var newSecondary = new RunRight(ALPHA_REPLICA.vm(), E8.next(), BETA, I1);
-            var vm = lockstepVm().with(E8.next());
+            var newSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8.next(), BETA, INCARNATION_1);
+            var vm = lockstepVm().withGrantedEpoch(EPOCH_8.next());
             assertThat(
                             VmStateMachine.decide(
                                     new Syncing(
                                             vm, ALPHA_REPLICA, newSecondary, SyncStage.DISKS, 0),
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SyncCompleted(
                                             ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
                                     new GoingSolo(vm, ALPHA_REPLICA, newSecondary),
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
                                     new Lockstep(vm, ALPHA_REPLICA, newSecondary),
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.PeerLost(
                                             ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
                     .isInstanceOf(Ignored.class);
@@ -326,17 +326,17 @@ class VmLockstepTest {
                                     BETA_REPLICA,
                                     SyncStage.LOCKSTEP,
                                     0));
-            assertThat(VmStateMachine.decide(SYNCING, BOTH_UP, syncAdvanced(SyncStage.DISKS, 9)))
+            assertThat(VmStateMachine.decide(SYNCING, BOTH_SERVERS_UP, syncAdvanced(SyncStage.DISKS, 9)))
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
-                                    syncingDisks, BOTH_UP, syncAdvanced(SyncStage.DISKS, 100)))
+                                    syncingDisks, BOTH_SERVERS_UP, syncAdvanced(SyncStage.DISKS, 100)))
                     .as("completion is not recorded, because the next stage follows immediately")
                     .isInstanceOf(Ignored.class);
             assertThat(
                             VmStateMachine.decide(
                                     enteringLockstep,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     syncAdvanced(SyncStage.LOCKSTEP, 50)))
                     .as("progress is not recorded while the guest is paused")
                     .isInstanceOf(Ignored.class);
@@ -353,20 +353,20 @@ class VmLockstepTest {
                             SYNCING,
                             new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "disk full"));
             assertThat(state).isInstanceOf(Running.class);
-            assertThat(VmStateMachine.decide(state, BOTH_UP, new VmInput.Tick()))
+            assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
                                     List.of(
                                             new VmAction.ScheduleBackOffEnd(
-                                                    Duration.ofSeconds(1), E8))));
-            assertThat(VmExplanation.of(state, BOTH_UP.view())).contains("beta: disk full");
+                                                    Duration.ofSeconds(1), EPOCH_8))));
+            assertThat(VmExplanation.of(state, BOTH_SERVERS_UP.view())).contains("beta: disk full");
             // The previous secondary must terminate before the retry.
-            assertThat(stateAfter(state, new VmInput.BackOffElapsed(E8)))
+            assertThat(stateAfter(state, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Running.class);
             var cleanedUp =
                     stateAfter(state, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8)))
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
         }
 
@@ -393,7 +393,7 @@ class VmLockstepTest {
                 var decision =
                         assertAccepted(
                                 state,
-                                BOTH_UP,
+                                BOTH_SERVERS_UP,
                                 new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
                 assertThat(decision.actions())
                         .filteredOn(VmAction.ScheduleBackOffEnd.class::isInstance)
@@ -408,9 +408,9 @@ class VmLockstepTest {
         void triesThirdServerBeforeRetryingFailedServer() {
             var threeServers =
                     context(
-                            upServer(ALPHA, I2, 8192),
-                            upServer(BETA, I1, 8192),
-                            upServer(GAMMA, I1, 4096));
+                            upServer(ALPHA, INCARNATION_2, 8192),
+                            upServer(BETA, INCARNATION_1, 8192),
+                            upServer(GAMMA, INCARNATION_1, 4096));
             var state =
                     stateAfter(
                             stateAfter(
@@ -420,7 +420,7 @@ class VmLockstepTest {
                                             BETA_REPLICA, "no image", true, true)),
                             threeServers,
                             new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
-            assertThat(stateAfter(state, threeServers, new VmInput.BackOffElapsed(E8)))
+            assertThat(stateAfter(state, threeServers, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOfSatisfying(
                             Pairing.class,
                             pairing -> assertThat(pairing.candidate()).isEqualTo(GAMMA));
@@ -431,7 +431,7 @@ class VmLockstepTest {
             var decision =
                     assertAccepted(
                             SYNCING,
-                            BOTH_UP,
+                            BOTH_SERVERS_UP,
                             new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
             assertThat(decision.actions())
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
@@ -444,7 +444,7 @@ class VmLockstepTest {
         /** A secondary is unusable until its sync has been committed as complete (safety.md 22). */
         @Test
         void secondaryDoesNotTakeOverDuringSync() {
-            var decision = assertAccepted(SYNCING, BOTH_UP, serverLost(ALPHA_REPLICA));
+            var decision = assertAccepted(SYNCING, BOTH_SERVERS_UP, serverLost(ALPHA_REPLICA));
             assertThat(decision.actions())
                     .contains(KILL_SECONDARY)
                     .noneMatch(VmAction.GoSolo.class::isInstance);
@@ -452,9 +452,9 @@ class VmLockstepTest {
                     stateAfter(
                             applyEvents(SYNCING, decision.events()),
                             ONLY_BETA_UP,
-                            new VmInput.PeerVouchExpired(BETA_REPLICA));
+                            new VmInput.DeadlineExtensionExpired(BETA_REPLICA));
             var fenced =
-                    stateAfter(unpaired, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
+                    stateAfter(unpaired, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
             assertThat(fenced)
                     .isInstanceOfSatisfying(
                             VmState.Waiting.class,
@@ -479,22 +479,22 @@ class VmLockstepTest {
          */
         @Test
         void doesNotPairWhilePrimaryServerIsUnknown() {
-            var withoutAlpha = context(upServer(BETA, I1, 4096));
+            var withoutAlpha = context(upServer(BETA, INCARNATION_1, 4096));
             var state = stateAfter(RUNNING, withoutAlpha, new VmInput.Tick());
             assertThat(state).isInstanceOf(Running.class);
             assertThat(VmExplanation.of(state, withoutAlpha.view()))
                     .contains("alpha: the VM is running there", "not known yet");
-            assertThat(stateAfter(state, BOTH_UP, new VmInput.Tick())).isInstanceOf(Pairing.class);
+            assertThat(stateAfter(state, BOTH_SERVERS_UP, new VmInput.Tick())).isInstanceOf(Pairing.class);
         }
 
         @Test
         void explainsWhyNoServerIsEligible() {
-            var lowMemory = context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 2047));
+            var lowMemory = context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 2047));
             assertThat(stateAfter(RUNNING, lowMemory, new VmInput.Tick()))
                     .as("falls back to a mirror")
                     .isInstanceOf(Pairing.class);
             var mirrored =
-                    RUNNING.vm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
+                    RUNNING.vm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
             var state =
                     stateAfter(new Running(mirrored, ALPHA_REPLICA), lowMemory, new VmInput.Tick());
             assertThat(VmStateMachine.decide(state, lowMemory, new VmInput.Tick()))
@@ -513,7 +513,7 @@ class VmLockstepTest {
             var decision =
                     assertAccepted(
                             LOCKSTEP,
-                            BOTH_UP,
+                            BOTH_SERVERS_UP,
                             new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.DIED, "crashed"));
             assertThat(decision.actions())
                     .startsWith(new VmAction.GoSolo(BETA_REPLICA, ALPHA_REPLICA))
@@ -525,16 +525,16 @@ class VmLockstepTest {
 
         @Test
         void takeoverProducesFailoverReport() {
-            var solo = stateAfter(LOCKSTEP, serverLost(ALPHA_REPLICA));
+            var goingSolo = stateAfter(LOCKSTEP, serverLost(ALPHA_REPLICA));
             var state =
                     stateAfter(
-                            solo,
+                            goingSolo,
                             ONLY_BETA_UP,
                             new VmInput.SoloDone(
                                     BETA_REPLICA,
                                     ALPHA_REPLICA,
                                     List.of(new VmInput.Timing("promoted", 40))));
-            var report = ((Running) state).vm().reports().getLast();
+            var report = ((Running) state).vm().failoverReports().getLast();
             assertThat(report.from()).isEqualTo(ALPHA);
             assertThat(report.to()).contains(BETA);
             assertThat(report.steps())
@@ -547,20 +547,20 @@ class VmLockstepTest {
             assertThat(stateAfter(LOCKSTEP, new VmInput.ReplicaHung(BETA_REPLICA, "timed out")))
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
-                            solo -> assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA));
+                            goingSolo -> assertThat(goingSolo.winner()).isEqualTo(ALPHA_REPLICA));
         }
 
         @Test
         void firstReplicaToReportPeerLossWins() {
-            var solo =
+            var goingSolo =
                     stateAfter(
                             LOCKSTEP,
                             new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
-            assertThat(((GoingSolo) solo).winner()).isEqualTo(BETA_REPLICA);
+            assertThat(((GoingSolo) goingSolo).winner()).isEqualTo(BETA_REPLICA);
             assertThat(
                             VmStateMachine.decide(
-                                    solo,
-                                    BOTH_UP,
+                                    goingSolo,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.PeerLost(
                                             ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")))
                     .isInstanceOf(Ignored.class);
@@ -574,10 +574,10 @@ class VmLockstepTest {
         void unreachableReplicaIsNotChosenAsWinner() {
             var betaUnreachable =
                     context(
-                            upServer(ALPHA, I2, 8192),
+                            upServer(ALPHA, INCARNATION_2, 8192),
                             new ServerView(
                                     BETA,
-                                    I1,
+                                    INCARNATION_1,
                                     true,
                                     false,
                                     false,
@@ -593,7 +593,7 @@ class VmLockstepTest {
 
         @Test
         void bothCopiesStayUpToDateWhenBothServersAreLost() {
-            var bothDown = context(downServer(ALPHA, I2), downServer(BETA, I1));
+            var bothDown = context(downServer(ALPHA, INCARNATION_2), downServer(BETA, INCARNATION_1));
             var failingOver =
                     (VmState.FailingOver) stateAfter(LOCKSTEP, bothDown, serverLost(ALPHA_REPLICA));
             assertThat(failingOver.lostReplica()).isEqualTo(ALPHA_REPLICA);
@@ -606,30 +606,30 @@ class VmLockstepTest {
             assertThat(stateAfter(LOCKSTEP, new VmInput.GuestPanicked(ALPHA_REPLICA)))
                     .isInstanceOfSatisfying(
                             VmState.Stopping.class,
-                            stopping -> assertThat(stopping.runRight()).isEqualTo(ALPHA_REPLICA));
+                            stopping -> assertThat(stopping.replicaId()).isEqualTo(ALPHA_REPLICA));
         }
 
         @Test
-        void winnerThatDiesRestartsFromItsOwnDisk() {
-            var solo = stateAfter(LOCKSTEP, serverLost(ALPHA_REPLICA));
+        void vmRestartsFromWinnersDiskWhenWinnerDies() {
+            var goingSolo = stateAfter(LOCKSTEP, serverLost(ALPHA_REPLICA));
             var state =
                     stateAfter(
-                            solo,
+                            goingSolo,
                             ONLY_BETA_UP,
                             new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"));
-            assertThat(RunRights.current(state).orElseThrow().server()).isEqualTo(BETA);
+            assertThat(ReplicaIds.current(state).orElseThrow().server()).isEqualTo(BETA);
             assertThat(VmStateMachine.vm(state).upToDateServers()).containsExactly(BETA);
         }
 
         @Test
         void repeatsKillUntilLoserTerminates() {
-            var solo =
+            var goingSolo =
                     stateAfter(
                             LOCKSTEP,
                             new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no heartbeat"));
-            assertThat(VmPendingActions.pendingActions(solo)).contains(KILL_PRIMARY);
+            assertThat(VmPendingActions.pendingActions(goingSolo)).contains(KILL_PRIMARY);
             var loserTerminated =
-                    stateAfter(solo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
+                    stateAfter(goingSolo, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(VmPendingActions.pendingActions(loserTerminated))
                     .doesNotContain(KILL_PRIMARY);
         }
@@ -646,7 +646,7 @@ class VmLockstepTest {
                             stateAfter(
                                     deleting,
                                     new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
-                    .isEqualTo(new VmState.Absent(E7, DiskChange.orphanedDisksAfterDeletion(vm)));
+                    .isEqualTo(new VmState.Absent(EPOCH_7, DiskChange.orphanedDisksAfterDeletion(vm)));
         }
 
         /**
@@ -654,12 +654,12 @@ class VmLockstepTest {
          * already dropped.
          */
         @Test
-        void splitsPairWithAbandonedSecondary() {
-            var abandonedSecondary = new RunRight(ALPHA_REPLICA.vm(), E8, BETA, I1);
+        void primaryGoesSoloAfterSyncingWithAbandonedSecondary() {
+            var abandonedSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_8, BETA, INCARNATION_1);
             assertThat(
                             assertAccepted(
-                                    new Running(lockstepVm().with(E8), ALPHA_REPLICA),
-                                    BOTH_UP,
+                                    new Running(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA),
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SyncCompleted(
                                             ALPHA_REPLICA, abandonedSecondary, List.of())))
                     .isEqualTo(
@@ -675,7 +675,7 @@ class VmLockstepTest {
     class Requests {
         @Test
         void switchoverForcesCheckpointThenPromotesSecondary() {
-            assertThat(assertAccepted(LOCKSTEP, BOTH_UP, new VmInput.Switchover()))
+            assertThat(assertAccepted(LOCKSTEP, BOTH_SERVERS_UP, new VmInput.Switchover()))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
@@ -693,12 +693,12 @@ class VmLockstepTest {
                                     new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, true)))
                     .isInstanceOfSatisfying(
                             GoingSolo.class,
-                            solo -> assertThat(solo.winner()).isEqualTo(BETA_REPLICA));
-            var oldSecondary = new RunRight(ALPHA_REPLICA.vm(), E7, BETA, I1);
+                            goingSolo -> assertThat(goingSolo.winner()).isEqualTo(BETA_REPLICA));
+            var oldSecondary = new ReplicaId(ALPHA_REPLICA.vm(), EPOCH_7, BETA, INCARNATION_1);
             assertThat(
                             VmStateMachine.decide(
                                     LOCKSTEP,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.HandOver(ALPHA_REPLICA, oldSecondary, true)))
                     .as("delayed handover of an earlier pair")
                     .isInstanceOf(Ignored.class);
@@ -712,7 +712,7 @@ class VmLockstepTest {
 
         @Test
         void switchoverRequiresSecondary() {
-            assertThat(VmStateMachine.decide(RUNNING, BOTH_UP, new VmInput.Switchover()))
+            assertThat(VmStateMachine.decide(RUNNING, BOTH_SERVERS_UP, new VmInput.Switchover()))
                     .isInstanceOfSatisfying(
                             Rejected.class,
                             rejected -> assertThat(rejected.reason()).isEqualTo(Reason.CONFLICT));
@@ -721,7 +721,7 @@ class VmLockstepTest {
         /** The level may have changed since the replica was started. */
         @Test
         void sendsCurrentProtectionLevelToServer() {
-            var running = new Running(lockstepVm().with(E8), ALPHA_REPLICA);
+            var running = new Running(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA);
             assertThat(VmPendingActions.pendingActions(running))
                     .contains(new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.SYSTEM));
             var lowered =
@@ -732,25 +732,25 @@ class VmLockstepTest {
 
         @Test
         void loweringLevelKeepsPrimary() {
-            var solo =
+            var goingSolo =
                     (GoingSolo)
                             stateAfter(
                                     LOCKSTEP,
                                     new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
-            assertThat(solo.winner()).isEqualTo(ALPHA_REPLICA);
+            assertThat(goingSolo.winner()).isEqualTo(ALPHA_REPLICA);
             var state =
-                    stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
-            assertThat(VmStateMachine.vm(state).reports()).isEmpty();
-            assertThat(VmStateMachine.decide(state, BOTH_UP, new VmInput.Tick()))
+                    stateAfter(goingSolo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
+            assertThat(VmStateMachine.vm(state).failoverReports()).isEmpty();
+            assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, new VmInput.Tick()))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
         void gracefulStopSplitsPairFirst() {
-            var solo = stateAfter(LOCKSTEP, new VmInput.Stop(false));
+            var goingSolo = stateAfter(LOCKSTEP, new VmInput.Stop(false));
             assertThat(
                             stateAfter(
-                                    solo,
+                                    goingSolo,
                                     new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of())))
                     .isInstanceOfSatisfying(
                             VmState.Stopping.class,
@@ -759,7 +759,7 @@ class VmLockstepTest {
 
         @Test
         void forcedStopKillsBothReplicas() {
-            var decision = assertAccepted(LOCKSTEP, BOTH_UP, new VmInput.Stop(true));
+            var decision = assertAccepted(LOCKSTEP, BOTH_SERVERS_UP, new VmInput.Stop(true));
             assertThat(decision.actions()).contains(KILL_PRIMARY, KILL_SECONDARY);
         }
 
@@ -778,7 +778,7 @@ class VmLockstepTest {
             assertThat(
                             VmStateMachine.decide(
                                     VmEventHandler.INITIAL_STATE,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.Create(spec, true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
@@ -795,7 +795,7 @@ class VmLockstepTest {
             assertThat(
                             VmStateMachine.decide(
                                     VmEventHandler.INITIAL_STATE,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.Create(spec.atLevel(ProtectionLevel.SYSTEM), true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
@@ -814,7 +814,7 @@ class VmLockstepTest {
             assertThat(
                             VmStateMachine.decide(
                                     VmEventHandler.INITIAL_STATE,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.Create(onlyOnAlpha, true)))
                     .isInstanceOfSatisfying(
                             Rejected.class,
@@ -831,8 +831,8 @@ class VmLockstepTest {
         void failedFirstStartPinsVmToServerWhenGuestMayHaveRun() {
             var starting =
                     new VmState.Starting(
-                            Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE)
-                                    .with(E7)
+                            Vm.create(LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                                    .withGrantedEpoch(EPOCH_7)
                                     .withUpToDateDisksOn(ALPHA),
                             ALPHA_REPLICA);
             var state =
@@ -847,7 +847,7 @@ class VmLockstepTest {
         /** For example, the start on beta fails if only alpha has the disk image. */
         @Test
         void failedFirstStartAllowsAnyServerWhenGuestNeverRan() {
-            var starting = new VmState.Starting(neverStartedVm().with(E8), BETA_REPLICA);
+            var starting = new VmState.Starting(neverStartedVm().withGrantedEpoch(EPOCH_8), BETA_REPLICA);
             var startFailed = new VmInput.ReplicaStartFailed(BETA_REPLICA, "no image", true, true);
             assertThat(stateAfter(starting, startFailed))
                     .isInstanceOfSatisfying(
@@ -855,7 +855,7 @@ class VmLockstepTest {
                             placing -> {
                                 assertThat(placing.candidate()).isEqualTo(ALPHA);
                                 assertThat(placing.vm().upToDateServers()).isEmpty();
-                                assertThat(placing.vm().failures()).isEqualTo(1);
+                                assertThat(placing.vm().consecutiveFailures()).isEqualTo(1);
                             });
         }
 
@@ -863,7 +863,7 @@ class VmLockstepTest {
         void otherCopyStaysUpToDateWhenGuestNeverRan() {
             var starting =
                     new VmState.Starting(
-                            lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
+                            lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
             var startFailed = new VmInput.ReplicaStartFailed(BETA_REPLICA, "no memory", true, true);
             assertThat(stateAfter(starting, startFailed))
                     .isInstanceOfSatisfying(
@@ -883,7 +883,7 @@ class VmLockstepTest {
         void otherCopyIsOutdatedWhenGuestMayHaveRun() {
             var starting =
                     new VmState.Starting(
-                            lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
+                            lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA), BETA_REPLICA);
             var stopping = stateAfter(starting, new VmInput.Stop(true));
             for (var state : List.of(starting, stopping)) {
                 for (var input :
@@ -892,7 +892,7 @@ class VmLockstepTest {
                                         BETA_REPLICA, "timed out", true, false),
                                 new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed"),
                                 serverLost(BETA_REPLICA),
-                                new VmInput.FenceProved(BETA, I1, PROOF))) {
+                                new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF))) {
                     assertThat(VmStateMachine.vm(stateAfter(state, input)).upToDateServers())
                             .as("%s on %s", input, state)
                             .containsExactly(BETA);
@@ -904,11 +904,11 @@ class VmLockstepTest {
         }
 
         @Test
-        void firstRunDeterminesUpToDateServer() {
+        void serverHasUpToDateDisksOnlyAfterFirstStartSucceeds() {
             var starting =
                     stateAfter(
                             new VmState.Placing(neverStartedVm(), BETA, List.of()),
-                            new VmInput.Reserved(BETA, I1, E8));
+                            new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).isEmpty();
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
             assertThat(VmStateMachine.vm(stateAfter(starting, started)).upToDateServers())
@@ -918,16 +918,16 @@ class VmLockstepTest {
         /** Once the VM has run, a server must not recreate missing disks from their image. */
         @Test
         void startCommandIndicatesWhetherDisksMustExist() {
-            var created = new VmEvent.VmCreated(AT, PAIR_SPEC, DesiredState.RUNNING);
-            var waiting = VmEventHandler.apply(new VmState.Absent(E7), created);
-            assertThat(diskHistoryOf(waiting)).isEqualTo(new DiskHistory(E7, false));
-            var starting = new VmState.Starting(VmStateMachine.vm(waiting).with(E8), BETA_REPLICA);
-            var serverLost = new VmInput.ServerLost(BETA, I1, List.of());
+            var created = new VmEvent.VmCreated(NOW, LOCKSTEP_SPEC, DesiredState.RUNNING);
+            var waiting = VmEventHandler.apply(new VmState.Absent(EPOCH_7), created);
+            assertThat(diskHistoryOf(waiting)).isEqualTo(new DiskHistory(EPOCH_7, false));
+            var starting = new VmState.Starting(VmStateMachine.vm(waiting).withGrantedEpoch(EPOCH_8), BETA_REPLICA);
+            var serverLost = new VmInput.ServerLost(BETA, INCARNATION_1, List.of());
             assertThat(diskHistoryOf(stateAfter(starting, serverLost)))
-                    .isEqualTo(new DiskHistory(E7, false));
+                    .isEqualTo(new DiskHistory(EPOCH_7, false));
             var started = new VmInput.ReplicaStarted(BETA_REPLICA, "pid 1", List.of());
             assertThat(diskHistoryOf(stateAfter(starting, started)))
-                    .isEqualTo(new DiskHistory(E7, true));
+                    .isEqualTo(new DiskHistory(EPOCH_7, true));
         }
 
         private static DiskHistory diskHistoryOf(VmState state) {
@@ -940,7 +940,7 @@ class VmLockstepTest {
         }
 
         private static Vm neverStartedVm() {
-            return Vm.create(PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE).with(E7);
+            return Vm.create(LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7);
         }
     }
 }

@@ -4,11 +4,11 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -33,7 +33,7 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class VmMigrationRequestTest {
-    private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
     private static Decision<VmEvent, VmAction> decide(
             VmState state, VmDecisionContext context, VmInput input) {
@@ -56,9 +56,9 @@ class VmMigrationRequestTest {
         var gamma = new ServerName("gamma");
         var context =
                 context(
-                        upServer(ALPHA, I2, 4096),
-                        upServer(BETA, I1, 1024),
-                        upServer(gamma, I1, 8192));
+                        upServer(ALPHA, INCARNATION_2, 4096),
+                        upServer(BETA, INCARNATION_1, 1024),
+                        upServer(gamma, INCARNATION_1, 8192));
         var afterRequest = stateAfter(RUNNING, context, new VmInput.Migrate(BETA));
 
         var pairing = (Pairing) stateAfter(afterRequest, context, new VmInput.Tick());
@@ -70,9 +70,9 @@ class VmMigrationRequestTest {
     @Test
     void lockstepVmSwitchesOverWhenSecondaryIsOnTarget() {
         var pair = new Lockstep(lockstepVm(), ALPHA_REPLICA, BETA_REPLICA);
-        var afterRequest = stateAfter(pair, BOTH_UP, new VmInput.Migrate(BETA));
+        var afterRequest = stateAfter(pair, BOTH_SERVERS_UP, new VmInput.Migrate(BETA));
 
-        assertThat(assertAccepted(afterRequest, BOTH_UP, new VmInput.Tick()).actions())
+        assertThat(assertAccepted(afterRequest, BOTH_SERVERS_UP, new VmInput.Tick()).actions())
                 .contains(new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, false));
     }
 
@@ -81,9 +81,9 @@ class VmMigrationRequestTest {
         var gamma = new ServerName("gamma");
         var context =
                 context(
-                        upServer(ALPHA, I2, 4096),
-                        upServer(BETA, I1, 4096),
-                        upServer(gamma, I1, 4096));
+                        upServer(ALPHA, INCARNATION_2, 4096),
+                        upServer(BETA, INCARNATION_1, 4096),
+                        upServer(gamma, INCARNATION_1, 4096));
         var afterRequest =
                 stateAfter(
                         new Lockstep(lockstepVm(), ALPHA_REPLICA, BETA_REPLICA),
@@ -99,40 +99,40 @@ class VmMigrationRequestTest {
 
     @Test
     void rejectsImpossibleMigrationImmediately() {
-        var betaFull = context(upServer(ALPHA, I2, 4096), upServer(BETA, I1, 1));
+        var betaFull = context(upServer(ALPHA, INCARNATION_2, 4096), upServer(BETA, INCARNATION_1, 1));
         assertThat(decide(RUNNING, betaFull, new VmInput.Migrate(BETA)))
                 .isInstanceOfSatisfying(
                         Rejected.class,
                         rejected ->
                                 assertThat(rejected.message())
                                         .contains("to server beta", "only 1 MiB"));
-        assertThat(decide(new Stopped(enabledVm()), BOTH_UP, new VmInput.Migrate(BETA)))
+        assertThat(decide(new Stopped(vmThatShouldRun()), BOTH_SERVERS_UP, new VmInput.Migrate(BETA)))
                 .isInstanceOf(Rejected.class);
-        assertThat(decide(RUNNING, BOTH_UP, new VmInput.Migrate(ALPHA)))
+        assertThat(decide(RUNNING, BOTH_SERVERS_UP, new VmInput.Migrate(ALPHA)))
                 .isInstanceOf(Decision.Ignored.class);
     }
 
     @Test
     void clearsTargetWhenMigrationCompletesOrIsAbandoned() {
-        var afterRequest = (Present) stateAfter(RUNNING, BOTH_UP, new VmInput.Migrate(BETA));
+        var afterRequest = (Present) stateAfter(RUNNING, BOTH_SERVERS_UP, new VmInput.Migrate(BETA));
         assertThat(afterRequest.vm().migrationTarget()).contains(BETA);
         assertThat(
-                        ((Present) stateAfter(afterRequest, BOTH_UP, new VmInput.Stop(true)))
+                        ((Present) stateAfter(afterRequest, BOTH_SERVERS_UP, new VmInput.Stop(true)))
                                 .vm()
                                 .migrationTarget())
                 .isEmpty();
         assertThat(
-                        ((Present) stateAfter(afterRequest, BOTH_UP, new VmInput.Migrate(ALPHA)))
+                        ((Present) stateAfter(afterRequest, BOTH_SERVERS_UP, new VmInput.Migrate(ALPHA)))
                                 .vm()
                                 .migrationTarget())
                 .isEmpty();
 
         var onTarget = new Running(afterRequest.vm(), BETA_REPLICA);
-        var event = new VmEvent.VmStabilized(BOTH_UP.at(), BETA_REPLICA.epoch());
+        var event = new VmEvent.VmStabilized(BOTH_SERVERS_UP.at(), BETA_REPLICA.epoch());
         assertThat(((Present) VmEventHandler.apply(onTarget, event)).vm().migrationTarget())
                 .isEmpty();
 
-        var onlyAlpha = context(upServer(ALPHA, I2, 4096));
+        var onlyAlpha = context(upServer(ALPHA, INCARNATION_2, 4096));
         assertThat(
                         ((Present) stateAfter(afterRequest, onlyAlpha, new VmInput.Tick()))
                                 .vm()
@@ -140,9 +140,9 @@ class VmMigrationRequestTest {
                 .isEmpty();
 
         var failedRepeatedly =
-                new Running(afterRequest.vm().withSecondarySearch(5, List.of()), ALPHA_REPLICA);
+                new Running(afterRequest.vm().withPairingAttempts(5, List.of()), ALPHA_REPLICA);
         assertThat(
-                        ((Present) stateAfter(failedRepeatedly, BOTH_UP, new VmInput.Tick()))
+                        ((Present) stateAfter(failedRepeatedly, BOTH_SERVERS_UP, new VmInput.Tick()))
                                 .vm()
                                 .migrationTarget())
                 .isEmpty();

@@ -2,29 +2,29 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.EVACUATING_BETA;
 import static dev.belay.decision.Samples.FAILOVER_DISARMED;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.MIRROR_ADDRESS;
 import static dev.belay.decision.Samples.MIRROR_SPEC;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.mirroredVm;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
+import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -49,7 +49,7 @@ import dev.belay.decision.vm.placement.EvacuationPolicy;
 import dev.belay.decision.vm.placement.PairEligibility;
 import dev.belay.decision.vm.state.DiskChange;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -67,7 +67,7 @@ import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
 import dev.belay.model.JournalGuard;
 import dev.belay.model.PairPurpose;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.DiskSpec;
 import dev.belay.model.spec.ProtectionLevel;
@@ -84,19 +84,19 @@ import org.junit.jupiter.api.Test;
  * the mirror.
  */
 class VmMirrorTest {
-    private static final Running UNMIRRORED = new Running(mirroredVm(), ALPHA_REPLICA);
+    private static final Running UNMIRRORED = new Running(vmWithMirroredDisk(), ALPHA_REPLICA);
     private static final Pairing PAIRING =
-            new Pairing(mirroredVm(), ALPHA_REPLICA, BETA, List.of());
+            new Pairing(vmWithMirroredDisk(), ALPHA_REPLICA, BETA, List.of());
     private static final Syncing SYNCING =
-            new Syncing(mirroredVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 0);
+            new Syncing(vmWithMirroredDisk().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 0);
     private static final Running MIRRORED =
             new Running(
-                    mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
     private static final VmAction STOP_MIRROR = new VmAction.StopReplica(BETA_REPLICA, true);
     private static final VmAction GO_SOLO = new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA);
-    private static final VmInput WRITE_MISSED =
+    private static final VmInput MIRROR_MISSED_WRITE =
             new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "a write did not reach both disks");
     private static final VmInput MIRROR_DIED =
             new VmInput.ReplicaGone(BETA_REPLICA, Cause.DIED, "crashed");
@@ -117,7 +117,7 @@ class VmMirrorTest {
     }
 
     private static VmState stateAfter(VmState state, VmInput input) {
-        return stateAfter(state, BOTH_UP, input);
+        return stateAfter(state, BOTH_SERVERS_UP, input);
     }
 
     private static void assertIgnored(VmState state, VmDecisionContext context, VmInput input) {
@@ -126,15 +126,15 @@ class VmMirrorTest {
                 .isInstanceOf(Ignored.class);
     }
 
-    private static VmInput serverLost(RunRight runRight) {
-        return new VmInput.ServerLost(runRight.server(), runRight.incarnation(), List.of());
+    private static VmInput serverLost(ReplicaId replicaId) {
+        return new VmInput.ServerLost(replicaId.server(), replicaId.incarnation(), List.of());
     }
 
-    private static List<VmEvacuationStatus> evacuationStatuses(
+    private static List<VmEvacuationStatus> alphaEvacuationStatuses(
             Present state, VmDecisionContext context, boolean restartVms) {
         return VmEvacuationStatus.of(
                 ServerStateMachineTest.LIVE,
-                new ServerState.Maintenance(AT, restartVms),
+                new ServerState.Maintenance(NOW, restartVms),
                 List.of(state),
                 context.view());
     }
@@ -159,13 +159,13 @@ class VmMirrorTest {
     class InitialSync {
         @Test
         void mirrorReservesNoMemory() {
-            assertThat(assertAccepted(UNMIRRORED, BOTH_UP, TICK))
+            assertThat(assertAccepted(UNMIRRORED, BOTH_SERVERS_UP, TICK))
                     .isEqualTo(
                             Samples.accepted(
-                                    List.of(new VmEvent.PairingTried(AT, BETA, List.of())),
-                                    List.of(new VmAction.Reserve(BETA, E8, 0))));
+                                    List.of(new VmEvent.PairingTried(NOW, BETA, List.of())),
+                                    List.of(new VmAction.Reserve(BETA, EPOCH_8, 0))));
             assertThat(VmPendingActions.pendingActions(PAIRING))
-                    .contains(new VmAction.Reserve(BETA, E8, 0));
+                    .contains(new VmAction.Reserve(BETA, EPOCH_8, 0));
         }
 
         /**
@@ -174,16 +174,16 @@ class VmMirrorTest {
          */
         @Test
         void abortsSyncWhenReservationIsRefusedLate() {
-            var refusal = new VmInput.ReservationRefused(BETA, E8, "full");
+            var refusal = new VmInput.ReservationRefused(BETA, EPOCH_8, "full");
             assertThat(stateAfter(SYNCING, refusal)).isInstanceOf(VmState.GoingSolo.class);
-            assertIgnored(SYNCING, BOTH_UP, new VmInput.ReservationRefused(ALPHA, E8, "full"));
+            assertIgnored(SYNCING, BOTH_SERVERS_UP, new VmInput.ReservationRefused(ALPHA, EPOCH_8, "full"));
             assertIgnored(
-                    SYNCING, BOTH_UP, new VmInput.ReservationRefused(BETA, E8.next(), "full"));
+                    SYNCING, BOTH_SERVERS_UP, new VmInput.ReservationRefused(BETA, EPOCH_8.next(), "full"));
         }
 
         @Test
         void startsCreatingMirrorAsSoonAsVmRuns() {
-            var starting = new Starting(mirroredVm(), ALPHA_REPLICA);
+            var starting = new Starting(vmWithMirroredDisk(), ALPHA_REPLICA);
             assertThat(
                             stateAfter(
                                     starting,
@@ -193,7 +193,7 @@ class VmMirrorTest {
 
         @Test
         void serverWithoutFreeMemoryCanHostMirror() {
-            var noCapacity = context(upServer(ALPHA, I2, 0), upServer(BETA, I1, 0));
+            var noCapacity = context(upServer(ALPHA, INCARNATION_2, 0), upServer(BETA, INCARNATION_1, 0));
             assertThat(stateAfter(UNMIRRORED, noCapacity, TICK)).isInstanceOf(Pairing.class);
         }
 
@@ -202,17 +202,17 @@ class VmMirrorTest {
         void qemuVersionsNeedNotMatch() {
             var unverified =
                     new QemuInfo("9.2.0", "pc", "tcg", "max", Optional.of("self-test failed"));
-            for (var qemu : List.of(Samples.OTHER_QEMU, unverified)) {
+            for (var qemu : List.of(Samples.OLDER_QEMU, unverified)) {
                 for (var context :
                         List.of(
-                                context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096, qemu)),
+                                context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096, qemu)),
                                 context(
-                                        upServer(ALPHA, I2, 8192, qemu),
-                                        upServer(BETA, I1, 4096)))) {
+                                        upServer(ALPHA, INCARNATION_2, 8192, qemu),
+                                        upServer(BETA, INCARNATION_1, 4096)))) {
                     assertThat(stateAfter(UNMIRRORED, context, TICK)).isInstanceOf(Pairing.class);
                     assertThat(
                                     PairEligibility.candidates(
-                                            mirroredVm(),
+                                            vmWithMirroredDisk(),
                                             PairPurpose.LOCKSTEP,
                                             context.view(),
                                             ALPHA_REPLICA,
@@ -225,8 +225,8 @@ class VmMirrorTest {
 
         @Test
         void mirrorGetsNewEpoch() {
-            var granted = new VmEvent.PairGranted(AT, ALPHA_REPLICA, BETA_REPLICA);
-            assertThat(assertAccepted(PAIRING, BOTH_UP, new VmInput.Reserved(BETA, I1, E8)))
+            var granted = new VmEvent.PairGranted(NOW, ALPHA_REPLICA, BETA_REPLICA);
+            assertThat(assertAccepted(PAIRING, BOTH_SERVERS_UP, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(granted),
@@ -246,11 +246,11 @@ class VmMirrorTest {
                                     PairPurpose.MIRROR,
                                     MIRROR_SPEC,
                                     DiskHistory.HAS_RUN),
-                            new VmAction.Reserve(BETA, E8, 0));
+                            new VmAction.Reserve(BETA, EPOCH_8, 0));
             assertThat(
                             assertAccepted(
                                             SYNCING,
-                                            BOTH_UP,
+                                            BOTH_SERVERS_UP,
                                             new VmInput.SecondaryReady(
                                                     BETA_REPLICA, MIRROR_ADDRESS))
                                     .actions())
@@ -260,7 +260,7 @@ class VmMirrorTest {
 
         @Test
         void recordsProgressOfCurrentStageInTenPercentSteps() {
-            assertIgnored(SYNCING, BOTH_UP, syncAdvanced(SyncStage.MIRROR, 9));
+            assertIgnored(SYNCING, BOTH_SERVERS_UP, syncAdvanced(SyncStage.MIRROR, 9));
             assertThat(stateAfter(SYNCING, syncAdvanced(SyncStage.MIRROR, 10)))
                     .isEqualTo(
                             new Syncing(
@@ -269,15 +269,15 @@ class VmMirrorTest {
                                     BETA_REPLICA,
                                     SyncStage.MIRROR,
                                     10));
-            assertIgnored(SYNCING, BOTH_UP, syncAdvanced(SyncStage.MEMORY, 90));
+            assertIgnored(SYNCING, BOTH_SERVERS_UP, syncAdvanced(SyncStage.MEMORY, 90));
             var lockstepSync =
                     new Syncing(
-                            mirroredVm().with(ProtectionLevel.SYSTEM),
+                            vmWithMirroredDisk().withLevel(ProtectionLevel.SYSTEM),
                             ALPHA_REPLICA,
                             BETA_REPLICA,
                             SyncStage.DISKS,
                             0);
-            assertIgnored(lockstepSync, BOTH_UP, syncAdvanced(SyncStage.MIRROR, 90));
+            assertIgnored(lockstepSync, BOTH_SERVERS_UP, syncAdvanced(SyncStage.MIRROR, 90));
         }
 
         private static VmInput syncAdvanced(SyncStage stage, int percent) {
@@ -287,29 +287,29 @@ class VmMirrorTest {
         @Test
         void bothCopiesAreUpToDateOnceBothServersConfirm() {
             var syncCompleted = new VmInput.SyncCompleted(ALPHA_REPLICA, BETA_REPLICA, List.of());
-            assertThat(assertAccepted(SYNCING, BOTH_UP, syncCompleted).actions())
+            assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, syncCompleted).actions())
                     .contains(new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA));
-            var mirrorReached = new VmEvent.MirrorReached(AT, ALPHA_REPLICA, BETA_REPLICA);
+            var mirrorReached = new VmEvent.MirrorReached(NOW, ALPHA_REPLICA, BETA_REPLICA);
             assertThat(
                             assertAccepted(
                                     SYNCING,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(mirrorReached),
                                     List.of(
-                                            new VmAction.ScheduleStabilized(
-                                                    VmRecovery.STABLE_RUN_TIME, E8))));
+                                            new VmAction.ScheduleFailureCountReset(
+                                                    VmRecovery.STABLE_RUN_TIME, EPOCH_8))));
             var running = (Running) applyEvents(SYNCING, List.of(mirrorReached));
-            assertThat(running.runRight()).isEqualTo(ALPHA_REPLICA);
+            assertThat(running.replicaId()).isEqualTo(ALPHA_REPLICA);
             assertThat(running.vm().mirror()).contains(BETA_REPLICA);
             assertThat(running.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(mirrorReached.guards())
                     .containsExactly(
-                            new JournalGuard.Grants(ALPHA, I2), new JournalGuard.Grants(BETA, I1));
-            assertIgnored(running, BOTH_UP, syncCompleted);
-            assertIgnored(running, BOTH_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
+                            new JournalGuard.Grants(ALPHA, INCARNATION_2), new JournalGuard.Grants(BETA, INCARNATION_1));
+            assertIgnored(running, BOTH_SERVERS_UP, syncCompleted);
+            assertIgnored(running, BOTH_SERVERS_UP, new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
         }
 
         @Test
@@ -320,13 +320,13 @@ class VmMirrorTest {
 
         @Test
         void abortsSyncOnTimeout() {
-            var decision = assertAccepted(SYNCING, BOTH_UP, new VmInput.SyncTimedOut(E8));
+            var decision = assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.SyncTimedOut(EPOCH_8));
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
             var solo = (GoingSolo) applyEvents(SYNCING, decision.events());
             assertThat(solo.vm().upToDateServers()).containsExactly(ALPHA);
             var unmirrored =
                     stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
-            assertThat(VmExplanation.of(unmirrored, BOTH_UP.view()))
+            assertThat(VmExplanation.of(unmirrored, BOTH_SERVERS_UP.view()))
                     .contains("Only this server has")
                     .contains("beta: the second server did not confirm within 10 s");
         }
@@ -344,28 +344,28 @@ class VmMirrorTest {
             var decision =
                     assertAccepted(
                             solo,
-                            BOTH_UP,
+                            BOTH_SERVERS_UP,
                             new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8));
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
             var unmirrored = applyEvents(solo, decision.events());
-            assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(E8)))
+            assertThat(stateAfter(unmirrored, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
         }
 
         @Test
-        void newMirrorCountsTowardBackoffUntilStable() {
+        void keepsMirrorFailureCountUntilNewMirrorIsStable() {
             var newlyMirrored =
                     (Running)
                             stateAfter(
                                     SYNCING,
                                     new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA));
-            assertThat(newlyMirrored.vm().secondarySearch().failures()).isEqualTo(1);
+            assertThat(newlyMirrored.vm().pairingAttempts().failures()).isEqualTo(1);
             assertThat(VmPendingActions.pendingActions(newlyMirrored))
-                    .contains(new VmAction.ScheduleStabilized(VmRecovery.STABLE_RUN_TIME, E8));
-            var stable = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(E8));
-            assertThat(stable.vm().secondarySearch().failures()).isZero();
-            assertIgnored(stable, BOTH_UP, new VmInput.Stabilized(E8));
+                    .contains(new VmAction.ScheduleFailureCountReset(VmRecovery.STABLE_RUN_TIME, EPOCH_8));
+            var stable = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(EPOCH_8));
+            assertThat(stable.vm().pairingAttempts().failures()).isZero();
+            assertIgnored(stable, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_8));
         }
 
         /** The guest has run long enough to count as stable, but its mirror has not. */
@@ -373,28 +373,28 @@ class VmMirrorTest {
         void guestStabilizationKeepsMirrorFailureCount() {
             var newlyMirrored =
                     new Running(
-                            MIRRORED.vm().withFailures(1).withSecondarySearch(1, List.of()),
+                            MIRRORED.vm().withConsecutiveFailures(1).withPairingAttempts(1, List.of()),
                             ALPHA_REPLICA);
-            var stabilized = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(E7));
-            assertThat(stabilized.vm().failures()).isZero();
-            assertThat(stabilized.vm().secondarySearch().failures()).isEqualTo(1);
+            var stabilized = (Running) stateAfter(newlyMirrored, new VmInput.Stabilized(EPOCH_7));
+            assertThat(stabilized.vm().consecutiveFailures()).isZero();
+            assertThat(stabilized.vm().pairingAttempts().failures()).isEqualTo(1);
         }
     }
 
     @Nested
     class MirrorEligibility {
         @Test
-        void createsNoMirrorWithLocalDiskOrOnlySharedDisks() {
+        void createsNoMirrorIfAnyDiskIsLocalOrAllAreShared() {
             for (var kind : List.of(DiskKind.LOCAL, DiskKind.SHARED)) {
                 for (var addMirroredDisk : List.of(true, false)) {
                     var vm = vm(specWithDisk(kind, addMirroredDisk && kind == DiskKind.LOCAL));
-                    assertIgnored(new Running(vm, ALPHA_REPLICA), BOTH_UP, TICK);
+                    assertIgnored(new Running(vm, ALPHA_REPLICA), BOTH_SERVERS_UP, TICK);
                 }
             }
         }
 
         private static Vm vm(VmSpec spec) {
-            return Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7);
+            return Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7);
         }
 
         private static VmSpec specWithDisk(DiskKind kind, boolean addMirroredDisk) {
@@ -409,14 +409,14 @@ class VmMirrorTest {
 
         @Test
         void stoppedVmNeedsNoMirror() {
-            var stopped = mirroredVm().withDesiredState(DesiredState.STOPPED, false);
+            var stopped = vmWithMirroredDisk().withDesiredState(DesiredState.STOPPED, false);
             assertThat(stopped.needsMirror()).isFalse();
         }
 
         @Test
         void createsNoSecondMirror() {
-            assertIgnored(MIRRORED, BOTH_UP, TICK);
-            assertIgnored(MIRRORED, BOTH_UP, new VmInput.BackOffElapsed(E8));
+            assertIgnored(MIRRORED, BOTH_SERVERS_UP, TICK);
+            assertIgnored(MIRRORED, BOTH_SERVERS_UP, new VmInput.BackOffElapsed(EPOCH_8));
         }
 
         @Test
@@ -432,8 +432,8 @@ class VmMirrorTest {
         /** Quarantine is advisory: a mirror on a quarantined server is better than none. */
         @Test
         void usesQuarantinedServerOnlyAsLastResort() {
-            var quarantined = quarantined(upServer(BETA, I1, 4096));
-            var twoServers = context(upServer(ALPHA, I2, 8192), quarantined);
+            var quarantined = quarantined(upServer(BETA, INCARNATION_1, 4096));
+            var twoServers = context(upServer(ALPHA, INCARNATION_2, 8192), quarantined);
             assertThat(stateAfter(UNMIRRORED, twoServers, TICK))
                     .isInstanceOfSatisfying(
                             Pairing.class,
@@ -441,7 +441,7 @@ class VmMirrorTest {
             assertThat(VmExplanation.protection(MIRRORED, twoServers.view()))
                     .isEqualTo(Protection.PROTECTED);
             var threeServers =
-                    context(upServer(ALPHA, I2, 8192), quarantined, upServer(GAMMA, I1, 4096));
+                    context(upServer(ALPHA, INCARNATION_2, 8192), quarantined, upServer(GAMMA, INCARNATION_1, 4096));
             assertThat(stateAfter(UNMIRRORED, threeServers, TICK))
                     .isInstanceOfSatisfying(
                             Pairing.class,
@@ -471,7 +471,7 @@ class VmMirrorTest {
             assertThat(VmExplanation.protection(state, context.view()))
                     .isEqualTo(Protection.DEGRADED);
             assertIgnored(state, context, TICK);
-            assertThat(stateAfter(state, BOTH_UP, TICK)).isInstanceOf(Pairing.class);
+            assertThat(stateAfter(state, BOTH_SERVERS_UP, TICK)).isInstanceOf(Pairing.class);
         }
     }
 
@@ -492,8 +492,8 @@ class VmMirrorTest {
          */
         @Test
         void dropsMirrorThatMissesWrite() {
-            assertMirrorDropped(WRITE_MISSED, BOTH_UP);
-            var solo = stateAfter(MIRRORED, WRITE_MISSED);
+            assertMirrorDropped(MIRROR_MISSED_WRITE, BOTH_SERVERS_UP);
+            var solo = stateAfter(MIRRORED, MIRROR_MISSED_WRITE);
             assertThat(VmPendingActions.pendingActions(solo)).contains(STOP_MIRROR);
             var unmirrored =
                     stateAfter(solo, new VmInput.SoloDone(ALPHA_REPLICA, BETA_REPLICA, List.of()));
@@ -501,7 +501,7 @@ class VmMirrorTest {
             var cleanedUp =
                     stateAfter(
                             unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(E8)))
+            assertThat(stateAfter(cleanedUp, new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
         }
 
@@ -510,25 +510,25 @@ class VmMirrorTest {
         void ignoresPeerLossReportedByMirror() {
             assertIgnored(
                     MIRRORED,
-                    BOTH_UP,
+                    BOTH_SERVERS_UP,
                     new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "no connection"));
         }
 
         @Test
         void dropsMirrorWhoseDiskHangs() {
-            assertMirrorDropped(new VmInput.ReplicaHung(BETA_REPLICA, "disk timeout"), BOTH_UP);
+            assertMirrorDropped(new VmInput.ReplicaHung(BETA_REPLICA, "disk timeout"), BOTH_SERVERS_UP);
         }
 
         @Test
         void dropsMirrorWhenItOrItsServerFails() {
-            assertMirrorDropped(MIRROR_DIED, BOTH_UP);
-            assertMirrorDropped(new VmInput.DiskFailed(BETA_REPLICA, "root", "EIO"), BOTH_UP);
-            assertMirrorDropped(serverLost(BETA_REPLICA), BOTH_UP);
-            assertMirrorDropped(new VmInput.FenceProved(BETA, I1, PROOF), BOTH_UP);
+            assertMirrorDropped(MIRROR_DIED, BOTH_SERVERS_UP);
+            assertMirrorDropped(new VmInput.DiskFailed(BETA_REPLICA, "root", "EIO"), BOTH_SERVERS_UP);
+            assertMirrorDropped(serverLost(BETA_REPLICA), BOTH_SERVERS_UP);
+            assertMirrorDropped(new VmInput.FenceProved(BETA, INCARNATION_1, LEASE_EXPIRY_PROOF), BOTH_SERVERS_UP);
         }
 
         @Test
-        void dropsMirrorOnEvacuatedServer() {
+        void dropsMirrorWhenItsServerIsBeingEvacuated() {
             assertMirrorDropped(TICK, EVACUATING_BETA);
             assertThat(betaEvacuationStatuses(MIRRORED))
                     .containsExactly(
@@ -541,10 +541,10 @@ class VmMirrorTest {
         private static List<VmEvacuationStatus> betaEvacuationStatuses(Present state) {
             var beta =
                     new ServerState.Server(
-                            BETA, I1, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+                            BETA, INCARNATION_1, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
             return VmEvacuationStatus.of(
-                    new ServerState.Fenced(beta, PROOF, FailureHistory.NONE),
-                    new ServerState.Maintenance(AT, false),
+                    new ServerState.Fenced(beta, LEASE_EXPIRY_PROOF, FailureHistory.NONE),
+                    new ServerState.Maintenance(NOW, false),
                     List.of(state),
                     EVACUATING_BETA.view());
         }
@@ -554,7 +554,7 @@ class VmMirrorTest {
             var decision =
                     assertAccepted(
                             MIRRORED,
-                            BOTH_UP,
+                            BOTH_SERVERS_UP,
                             new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(decision.actions()).containsExactly(GO_SOLO, STOP_MIRROR);
             var solo = applyEvents(MIRRORED, decision.events());
@@ -563,8 +563,8 @@ class VmMirrorTest {
             var cleanedUp =
                     stateAfter(
                             unmirrored, new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, ""));
-            assertThat(assertAccepted(cleanedUp, BOTH_UP, TICK).actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8.next(), 2 * MEMORY_MIB));
+            assertThat(assertAccepted(cleanedUp, BOTH_SERVERS_UP, TICK).actions())
+                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8.next(), 2 * MEMORY_MIB));
         }
 
         /**
@@ -574,7 +574,7 @@ class VmMirrorTest {
         @Test
         void keepsMirrorWhilePrimaryIsUnreachable() {
             var alphaUnreachable =
-                    context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
+                    context(unreachable(upServer(ALPHA, INCARNATION_2, 8192)), upServer(BETA, INCARNATION_1, 4096));
             for (var input : List.of(MIRROR_DIED, serverLost(BETA_REPLICA))) {
                 assertIgnored(MIRRORED, alphaUnreachable, input);
             }
@@ -582,7 +582,7 @@ class VmMirrorTest {
                     .as("the mirror is checked again")
                     .contains(
                             new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
-                            new VmAction.CheckIncarnation(BETA, I1));
+                            new VmAction.CheckIncarnation(BETA, INCARNATION_1));
             var failingOver = stateAfter(MIRRORED, serverLost(ALPHA_REPLICA));
             assertThat(VmStateMachine.vm(failingOver).upToDateServers())
                     .containsExactly(ALPHA, BETA);
@@ -591,7 +591,7 @@ class VmMirrorTest {
         @Test
         void defersUpgradeToLockstepUntilPrimaryIsReachable() {
             var alphaUnreachable =
-                    context(unreachable(upServer(ALPHA, I2, 8192)), upServer(BETA, I1, 4096));
+                    context(unreachable(upServer(ALPHA, INCARNATION_2, 8192)), upServer(BETA, INCARNATION_1, 4096));
             var upgraded =
                     stateAfter(
                             MIRRORED,
@@ -600,32 +600,32 @@ class VmMirrorTest {
             assertThat(upgraded).isInstanceOf(Running.class);
             assertThat(VmStateMachine.vm(upgraded).upToDateServers()).containsExactly(ALPHA, BETA);
             assertIgnored(upgraded, alphaUnreachable, TICK);
-            assertIgnored(upgraded, BOTH_UP, new VmInput.BackOffElapsed(E8));
+            assertIgnored(upgraded, BOTH_SERVERS_UP, new VmInput.BackOffElapsed(EPOCH_8));
             assertThat(stateAfter(upgraded, TICK)).isInstanceOf(GoingSolo.class);
         }
 
         /** The journal would refuse to let a primary on a fenced server go solo. */
         @Test
         void ignoresMissedWriteReportedByLostServer() {
-            assertIgnored(MIRRORED, ONLY_BETA_UP, WRITE_MISSED);
+            assertIgnored(MIRRORED, ONLY_BETA_UP, MIRROR_MISSED_WRITE);
         }
 
         @Test
         void keepsCurrentMirrorOnReportAboutEarlierMirror() {
-            var oldMirror = runRight(E8, GAMMA, I1);
-            var vm = mirroredVm().with(E8.next()).withMirror(runRight(E8.next(), BETA, I1));
+            var oldMirror = replicaId(EPOCH_8, GAMMA, INCARNATION_1);
+            var vm = vmWithMirroredDisk().withGrantedEpoch(EPOCH_8.next()).withMirror(replicaId(EPOCH_8.next(), BETA, INCARNATION_1));
             var state = new Running(vm.withUpToDateDisksOn(ALPHA), ALPHA_REPLICA);
             assertThat(
                             assertAccepted(
                                     state,
-                                    BOTH_UP,
+                                    BOTH_SERVERS_UP,
                                     new VmInput.PeerLost(
                                             ALPHA_REPLICA, oldMirror, "no connection")))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
                                     List.of(new VmAction.GoSolo(ALPHA_REPLICA, oldMirror))));
-            assertIgnored(state, BOTH_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
+            assertIgnored(state, BOTH_SERVERS_UP, new VmInput.ReplicaGone(oldMirror, Cause.STOPPED, ""));
         }
     }
 
@@ -633,16 +633,16 @@ class VmMirrorTest {
     class PrimaryFailure {
         @Test
         void restartsInPlaceWithBothCopiesUpToDate() {
-            var decision = assertAccepted(MIRRORED, BOTH_UP, PRIMARY_DIED);
+            var decision = assertAccepted(MIRRORED, BOTH_SERVERS_UP, PRIMARY_DIED);
             assertThat(decision.actions()).contains(STOP_MIRROR);
             var starting = (Starting) applyEvents(MIRRORED, decision.events());
-            assertThat(starting.runRight()).isEqualTo(runRight(E8.next(), ALPHA, I2));
+            assertThat(starting.replicaId()).isEqualTo(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(starting.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             assertThat(starting.vm().mirror()).isEmpty();
             var running =
                     stateAfter(
                             starting,
-                            new VmInput.ReplicaStarted(starting.runRight(), "pid 2", List.of()));
+                            new VmInput.ReplicaStarted(starting.replicaId(), "pid 2", List.of()));
             assertThat(VmStateMachine.vm(running).upToDateServers()).containsExactly(ALPHA);
         }
 
@@ -661,12 +661,12 @@ class VmMirrorTest {
             assertThat(failingOver.vm().upToDateServers()).containsExactly(ALPHA, BETA);
             var placing =
                     stateAfter(
-                            failingOver, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, I2, PROOF));
+                            failingOver, ONLY_BETA_UP, new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
             assertThat(placing)
                     .isInstanceOfSatisfying(
                             Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
             var starting =
-                    stateAfter(placing, ONLY_BETA_UP, new VmInput.Reserved(BETA, I1, E8.next()));
+                    stateAfter(placing, ONLY_BETA_UP, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8.next()));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
@@ -677,7 +677,7 @@ class VmMirrorTest {
         @Test
         void fencedPrimaryNeverGoesSolo() {
             var failingOver = stateAfter(MIRRORED, ONLY_BETA_UP, serverLost(ALPHA_REPLICA));
-            assertIgnored(failingOver, ONLY_BETA_UP, WRITE_MISSED);
+            assertIgnored(failingOver, ONLY_BETA_UP, MIRROR_MISSED_WRITE);
             assertIgnored(
                     failingOver,
                     ONLY_BETA_UP,
@@ -690,24 +690,24 @@ class VmMirrorTest {
          */
         @Test
         void treatsMirrorAsTerminatedOnceVmStartsOnItsServer() {
-            var onBeta = runRight(E8.next(), BETA, I1);
+            var onBeta = replicaId(EPOCH_8.next(), BETA, INCARNATION_1);
             var starting =
                     new Starting(
                             MIRRORED.vm()
                                     .withoutMirror()
                                     .withTerminatingReplica(BETA_REPLICA)
-                                    .with(onBeta.epoch()),
+                                    .withGrantedEpoch(onBeta.epoch()),
                             onBeta);
             var started =
                     stateAfter(starting, new VmInput.ReplicaStarted(onBeta, "pid 2", List.of()));
             assertThat(VmStateMachine.vm(started).terminatingReplicas()).isEmpty();
-            var startingOnAlpha = new Starting(starting.vm(), runRight(E8.next(), ALPHA, I2));
+            var startingOnAlpha = new Starting(starting.vm(), replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(
                             VmStateMachine.vm(
                                             stateAfter(
                                                     startingOnAlpha,
                                                     new VmInput.ReplicaStarted(
-                                                            startingOnAlpha.runRight(),
+                                                            startingOnAlpha.replicaId(),
                                                             "pid 2",
                                                             List.of())))
                                     .terminatingReplicas())
@@ -721,7 +721,7 @@ class VmMirrorTest {
             assertThat(stopping.vm().mirror()).contains(BETA_REPLICA);
             var starting =
                     stateAfter(stopping, new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
-            assertThat(RunRights.current(starting)).contains(runRight(E8.next(), ALPHA, I2));
+            assertThat(ReplicaIds.current(starting)).contains(replicaId(EPOCH_8.next(), ALPHA, INCARNATION_2));
             assertThat(VmStateMachine.vm(starting).upToDateServers()).containsExactly(ALPHA, BETA);
         }
 
@@ -730,12 +730,12 @@ class VmMirrorTest {
         void repeatedlyFailingVmRestartsOnMirrorServer() {
             var threeServers =
                     context(
-                            upServer(ALPHA, I2, 8192),
-                            upServer(BETA, I1, 2048),
-                            upServer(GAMMA, I1, 8192));
-            var vm = mirroredVm().withFailures(4).withUpToDateDisksOn(ALPHA, BETA);
+                            upServer(ALPHA, INCARNATION_2, 8192),
+                            upServer(BETA, INCARNATION_1, 2048),
+                            upServer(GAMMA, INCARNATION_1, 8192));
+            var vm = vmWithMirroredDisk().withConsecutiveFailures(4).withUpToDateDisksOn(ALPHA, BETA);
             var backingOff = new VmState.BackingOff(vm, ALPHA_REPLICA, Duration.ofSeconds(4));
-            assertThat(stateAfter(backingOff, threeServers, new VmInput.BackOffElapsed(E7)))
+            assertThat(stateAfter(backingOff, threeServers, new VmInput.BackOffElapsed(EPOCH_7)))
                     .isInstanceOfSatisfying(
                             Placing.class, next -> assertThat(next.candidate()).isEqualTo(BETA));
         }
@@ -745,18 +745,18 @@ class VmMirrorTest {
     class Shutdown {
         @Test
         void keepsMirrorUntilGuestHasStopped() {
-            var decision = assertAccepted(MIRRORED, BOTH_UP, new VmInput.Stop(false));
+            var decision = assertAccepted(MIRRORED, BOTH_SERVERS_UP, new VmInput.Stop(false));
             assertThat(decision.actions())
                     .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
             var stopping = (Stopping) applyEvents(MIRRORED, decision.events());
-            assertThat(RunRights.secondary(stopping)).contains(BETA_REPLICA);
+            assertThat(ReplicaIds.secondary(stopping)).contains(BETA_REPLICA);
             assertThat(VmPendingActions.pendingActions(stopping)).doesNotContain(STOP_MIRROR);
-            assertIgnored(stopping, BOTH_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
+            assertIgnored(stopping, BOTH_SERVERS_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
 
             var exitDecision =
                     assertAccepted(
                             stopping,
-                            BOTH_UP,
+                            BOTH_SERVERS_UP,
                             new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, ""));
             assertThat(exitDecision.actions()).contains(STOP_MIRROR);
             var stopped = (Stopped) applyEvents(stopping, exitDecision.events());
@@ -782,12 +782,12 @@ class VmMirrorTest {
                                     new VmInput.ReplicaGone(BETA_REPLICA, Cause.STOPPED, "")))
                     .isEqualTo(
                             new VmState.Absent(
-                                    E8, DiskChange.orphanedDisksAfterDeletion(MIRRORED.vm())));
+                                    EPOCH_8, DiskChange.orphanedDisksAfterDeletion(MIRRORED.vm())));
         }
 
         @Test
         void stopRequestAbortsInitialSync() {
-            assertThat(assertAccepted(SYNCING, BOTH_UP, new VmInput.Stop(true)).actions())
+            assertThat(assertAccepted(SYNCING, BOTH_SERVERS_UP, new VmInput.Stop(true)).actions())
                     .containsExactly(STOP_MIRROR, new VmAction.StopReplica(ALPHA_REPLICA, true));
             var solo = stateAfter(SYNCING, new VmInput.Stop(false));
             assertThat(
@@ -816,7 +816,7 @@ class VmMirrorTest {
     @Nested
     class UpgradeToLockstep {
         private static final VmDecisionContext DIFFERENT_QEMUS =
-                context(upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096, Samples.OTHER_QEMU));
+                context(upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU));
 
         @Test
         void keepsMirrorUntilServerCanHostSecondary() {
@@ -827,14 +827,14 @@ class VmMirrorTest {
                                     DIFFERENT_QEMUS,
                                     new VmInput.SetProtectionLevel(ProtectionLevel.SYSTEM));
             assertThat(upgraded.vm().mirror()).contains(BETA_REPLICA);
-            assertThat(upgraded.vm().secondarySearch().refusals()).hasSize(1);
+            assertThat(upgraded.vm().pairingAttempts().refusals()).hasSize(1);
             assertThat(VmPendingActions.pendingActions(upgraded))
-                    .contains(new VmAction.Reserve(BETA, E8, 0));
+                    .contains(new VmAction.Reserve(BETA, EPOCH_8, 0));
             assertIgnored(upgraded, DIFFERENT_QEMUS, TICK);
             assertThat(VmExplanation.of(upgraded, DIFFERENT_QEMUS.view()))
                     .contains("must match")
                     .contains("mirrored to server beta");
-            assertThat(stateAfter(upgraded, BOTH_UP, TICK)).isInstanceOf(VmState.GoingSolo.class);
+            assertThat(stateAfter(upgraded, BOTH_SERVERS_UP, TICK)).isInstanceOf(VmState.GoingSolo.class);
         }
 
         @Test
@@ -851,7 +851,7 @@ class VmMirrorTest {
                                     DIFFERENT_QEMUS,
                                     new VmInput.SetProtectionLevel(ProtectionLevel.RESTART));
             assertThat(downgraded.vm().mirror()).contains(BETA_REPLICA);
-            assertThat(downgraded.vm().secondarySearch().refusals()).isEmpty();
+            assertThat(downgraded.vm().pairingAttempts().refusals()).isEmpty();
         }
     }
 
@@ -859,7 +859,7 @@ class VmMirrorTest {
     class Maintenance {
         private static final Syncing MIGRATING =
                 new Syncing(
-                        mirroredVm().with(E8),
+                        vmWithMirroredDisk().withGrantedEpoch(EPOCH_8),
                         ALPHA_REPLICA,
                         BETA_REPLICA,
                         SyncStage.MIGRATION,
@@ -891,22 +891,22 @@ class VmMirrorTest {
                     stateAfter(solo, EVACUATING_ALPHA, soloDone(ALPHA_REPLICA, BETA_REPLICA));
             var cleanedUp = stateAfter(unmirrored, EVACUATING_ALPHA, replicaStopped(BETA_REPLICA));
             var reserveDecision = assertAccepted(cleanedUp, EVACUATING_ALPHA, TICK);
-            var nextEpoch = E8.next();
+            var nextEpoch = EPOCH_8.next();
             assertThat(reserveDecision.actions())
                     .containsExactly(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
 
             // The memory that the VM has reserved on beta no longer shows as free.
             var afterReservation =
-                    context(serverInMaintenance(ALPHA, I2, false), upServer(BETA, I1, 0));
+                    context(serverInMaintenance(ALPHA, INCARNATION_2, false), upServer(BETA, INCARNATION_1, 0));
             var reserving = applyEvents(cleanedUp, reserveDecision.events());
             assertThat(VmPendingActions.pendingActions(reserving))
                     .contains(new VmAction.Reserve(BETA, nextEpoch, MEMORY_MIB));
-            assertThat(evacuationStatuses((Present) reserving, afterReservation, false))
+            assertThat(alphaEvacuationStatuses((Present) reserving, afterReservation, false))
                     .allMatch(VmEvacuationStatus::inProgress);
             var granted =
                     assertAccepted(
-                            reserving, afterReservation, new VmInput.Reserved(BETA, I1, nextEpoch));
-            var target = new RunRight(ALPHA_REPLICA.vm(), nextEpoch, BETA, I1);
+                            reserving, afterReservation, new VmInput.Reserved(BETA, INCARNATION_1, nextEpoch));
+            var target = new ReplicaId(ALPHA_REPLICA.vm(), nextEpoch, BETA, INCARNATION_1);
             var syncing = (Syncing) applyEvents(reserving, granted.events());
             assertThat(syncing.purpose()).isEqualTo(PairPurpose.MIGRATION);
             var prepare =
@@ -934,26 +934,26 @@ class VmMirrorTest {
                             stateAfter(resuming, EVACUATING_ALPHA, soloDone(target, ALPHA_REPLICA));
             assertThat(migrated)
                     .isInstanceOfSatisfying(
-                            Running.class, s -> assertThat(s.runRight()).isEqualTo(target));
+                            Running.class, s -> assertThat(s.replicaId()).isEqualTo(target));
             assertThat(migrated.vm().spec().level()).isEqualTo(ProtectionLevel.RESTART);
             var sourceTerminated =
                     (Present) stateAfter(migrated, EVACUATING_ALPHA, replicaStopped(ALPHA_REPLICA));
-            assertThat(evacuationStatuses(sourceTerminated, EVACUATING_ALPHA, false))
+            assertThat(alphaEvacuationStatuses(sourceTerminated, EVACUATING_ALPHA, false))
                     .extracting(VmEvacuationStatus::reason)
                     .containsExactly("releasing its reserved memory");
         }
 
-        private static VmInput soloDone(RunRight winner, RunRight loser) {
+        private static VmInput soloDone(ReplicaId winner, ReplicaId loser) {
             return new VmInput.SoloDone(winner, loser, List.of());
         }
 
-        private static VmInput replicaStopped(RunRight replica) {
+        private static VmInput replicaStopped(ReplicaId replica) {
             return new VmInput.ReplicaGone(replica, Cause.STOPPED, "");
         }
 
         @Test
         void cancelsMigrationWhenServerIsReactivated() {
-            assertThat(stateAfter(MIGRATING, BOTH_UP, TICK))
+            assertThat(stateAfter(MIGRATING, BOTH_SERVERS_UP, TICK))
                     .isInstanceOfSatisfying(
                             GoingSolo.class, s -> assertThat(s.winner()).isEqualTo(ALPHA_REPLICA));
         }
@@ -973,54 +973,54 @@ class VmMirrorTest {
             var refusals = List.of(new PlacementRefusal(BETA, "migration failed", true));
             var unmirrored =
                     new Running(
-                            mirroredVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
-            assertThat(evacuationStatuses(unmirrored, EVACUATING_ALPHA, false))
+                            vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withPairingAttempts(1, refusals), ALPHA_REPLICA);
+            assertThat(alphaEvacuationStatuses(unmirrored, EVACUATING_ALPHA, false))
                     .allMatch(VmEvacuationStatus::inProgress);
             assertThat(
                             assertAccepted(
                                             unmirrored,
                                             EVACUATING_ALPHA,
-                                            new VmInput.BackOffElapsed(E8))
+                                            new VmInput.BackOffElapsed(EPOCH_8))
                                     .actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8.next(), MEMORY_MIB));
+                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8.next(), MEMORY_MIB));
         }
 
         @Test
         void abortsMirrorSyncInFavorOfMigration() {
             assertIgnored(MIGRATING, EVACUATING_ALPHA, TICK);
-            assertIgnored(SYNCING, BOTH_UP, TICK);
+            assertIgnored(SYNCING, BOTH_SERVERS_UP, TICK);
             assertThat(stateAfter(SYNCING, EVACUATING_ALPHA, TICK)).isInstanceOf(GoingSolo.class);
         }
 
         /** A successful mirror sync does not show that a migration would now succeed. */
         @Test
         void newMirrorDoesNotResetMigrationFailures() {
-            var failedRepeatedly = mirroredVm().with(E8).withSecondarySearch(5, List.of());
+            var failedRepeatedly = vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withPairingAttempts(5, List.of());
             var syncing =
                     new Syncing(
                             failedRepeatedly, ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 100);
             var confirmed = new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
             var mirrored = (Running) stateAfter(syncing, EVACUATING_ALPHA, confirmed);
-            assertThat(mirrored.vm().secondarySearch().failures()).isEqualTo(5);
-            assertThat(assertAccepted(mirrored, EVACUATING_ALPHA, new VmInput.Stabilized(E8)))
+            assertThat(mirrored.vm().pairingAttempts().failures()).isEqualTo(5);
+            assertThat(assertAccepted(mirrored, EVACUATING_ALPHA, new VmInput.Stabilized(EPOCH_8)))
                     .isEqualTo(
                             Samples.accepted(
                                     List.of(),
                                     List.of(
-                                            new VmAction.ScheduleStabilized(
-                                                    VmRecovery.STABLE_RUN_TIME, E8))));
+                                            new VmAction.ScheduleFailureCountReset(
+                                                    VmRecovery.STABLE_RUN_TIME, EPOCH_8))));
             assertThat(stateAfter(mirrored, EVACUATING_ALPHA_WITH_RESTART, TICK))
                     .isInstanceOf(Stopping.class);
         }
 
         @Test
         void stopsMigratingAfterFiveFailures() {
-            var failed = new Running(mirroredVm().withSecondarySearch(5, List.of()), ALPHA_REPLICA);
+            var failed = new Running(vmWithMirroredDisk().withPairingAttempts(5, List.of()), ALPHA_REPLICA);
             assertThat(
                             EvacuationPolicy.isReadyToMigrate(
                                     failed.vm(), ALPHA_REPLICA, EVACUATING_ALPHA.view()))
                     .isFalse();
-            var belowLimit = mirroredVm().withSecondarySearch(4, List.of());
+            var belowLimit = vmWithMirroredDisk().withPairingAttempts(4, List.of());
             assertThat(
                             EvacuationPolicy.isReadyToMigrate(
                                     belowLimit, ALPHA_REPLICA, EVACUATING_ALPHA.view()))
@@ -1036,8 +1036,8 @@ class VmMirrorTest {
         void restartsOnMirrorServerWhenMigrationIsImpossible() {
             var context =
                     context(
-                            Samples.serverInMaintenance(ALPHA, I2, true),
-                            upServer(BETA, I1, 4096, Samples.OTHER_QEMU));
+                            Samples.serverInMaintenance(ALPHA, INCARNATION_2, true),
+                            upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU));
             // A server that has just joined has not reported its QEMU yet, so a migration may still
             // be possible.
             assertIgnored(MIRRORED, withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART), TICK);
@@ -1055,32 +1055,32 @@ class VmMirrorTest {
         @Test
         void evacuationStatusDescribesCurrentStep() {
             for (var state : List.<Present>of(PAIRING, SYNCING, MIRRORED, MIGRATING)) {
-                assertThat(evacuationStatuses(state, EVACUATING_ALPHA, false))
+                assertThat(alphaEvacuationStatuses(state, EVACUATING_ALPHA, false))
                         .singleElement()
                         .matches(VmEvacuationStatus::inProgress)
                         .matches(status -> status.reason().contains("migrat"));
             }
             var restartAllowed = withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART);
             for (var state : List.of(PAIRING, SYNCING)) {
-                assertThat(evacuationStatuses(state, restartAllowed, true))
+                assertThat(alphaEvacuationStatuses(state, restartAllowed, true))
                         .containsExactly(
                                 new VmEvacuationStatus(
                                         ALPHA_REPLICA.vm(),
                                         true,
                                         "will restart on server beta once its disks are synced"));
             }
-            assertThat(evacuationStatuses(MIRRORED, restartAllowed, true))
+            assertThat(alphaEvacuationStatuses(MIRRORED, restartAllowed, true))
                     .containsExactly(
                             new VmEvacuationStatus(
                                     ALPHA_REPLICA.vm(), true, "restarting on another server"));
-            assertThat(evacuationStatuses(UNMIRRORED, restartAllowed, true))
+            assertThat(alphaEvacuationStatuses(UNMIRRORED, restartAllowed, true))
                     .containsExactly(
                             new VmEvacuationStatus(
                                     ALPHA_REPLICA.vm(),
                                     true,
                                     "only this server has its disks. Looking for a second server."));
             for (var state : List.<Present>of(PAIRING, SYNCING, MIRRORED)) {
-                assertThat(evacuationStatuses(state, withoutQemuInfo(EVACUATING_ALPHA), false))
+                assertThat(alphaEvacuationStatuses(state, withoutQemuInfo(EVACUATING_ALPHA), false))
                         .singleElement()
                         .matches(status -> !status.inProgress())
                         .matches(status ->
@@ -1089,7 +1089,7 @@ class VmMirrorTest {
         }
 
         @Test
-        void abortsSyncToEvacuatedServer() {
+        void abortsSyncWhenTargetIsBeingEvacuated() {
             assertThat(stateAfter(SYNCING, EVACUATING_BETA, TICK)).isInstanceOf(GoingSolo.class);
         }
 
@@ -1106,16 +1106,16 @@ class VmMirrorTest {
     class Explanation {
         @Test
         void describesEachState() {
-            assertThat(VmExplanation.of(PAIRING, BOTH_UP.view()))
+            assertThat(VmExplanation.of(PAIRING, BOTH_SERVERS_UP.view()))
                     .contains("alpha without a mirror", "on server beta");
-            assertThat(VmExplanation.of(SYNCING, BOTH_UP.view()))
+            assertThat(VmExplanation.of(SYNCING, BOTH_SERVERS_UP.view()))
                     .contains("on server alpha", "beta is syncing disks: 0%");
-            assertThat(VmExplanation.protection(SYNCING, BOTH_UP.view()))
+            assertThat(VmExplanation.protection(SYNCING, BOTH_SERVERS_UP.view()))
                     .isEqualTo(Protection.SYNCING);
-            assertThat(VmExplanation.of(MIRRORED, BOTH_UP.view()))
+            assertThat(VmExplanation.of(MIRRORED, BOTH_SERVERS_UP.view()))
                     .isEqualTo(
                             "Running on server alpha, with disks mirrored to server beta. If its server fails, the VM restarts from the mirror.");
-            assertThat(VmExplanation.protection(MIRRORED, BOTH_UP.view()))
+            assertThat(VmExplanation.protection(MIRRORED, BOTH_SERVERS_UP.view()))
                     .isEqualTo(Protection.PROTECTED);
         }
 
@@ -1123,16 +1123,16 @@ class VmMirrorTest {
         void protectionDependsOnCapacityOfMirrorServer() {
             var threeServers =
                     context(
-                            upServer(ALPHA, I2, 8192),
-                            upServer(BETA, I1, 2048),
-                            upServer(GAMMA, I3, 8192));
+                            upServer(ALPHA, INCARNATION_2, 8192),
+                            upServer(BETA, INCARNATION_1, 2048),
+                            upServer(GAMMA, INCARNATION_3, 8192));
             assertThat(VmExplanation.protection(MIRRORED, threeServers.view()))
                     .isEqualTo(Protection.PROTECTED);
             var noCapacity =
                     context(
-                            upServer(ALPHA, I2, 8192),
-                            upServer(BETA, I1, 512),
-                            upServer(GAMMA, I3, 8192));
+                            upServer(ALPHA, INCARNATION_2, 8192),
+                            upServer(BETA, INCARNATION_1, 512),
+                            upServer(GAMMA, INCARNATION_3, 8192));
             assertThat(VmExplanation.protection(MIRRORED, noCapacity.view()))
                     .isEqualTo(Protection.DEGRADED);
             assertThat(VmExplanation.of(MIRRORED, noCapacity.view()))
@@ -1149,7 +1149,7 @@ class VmMirrorTest {
 
         @Test
         void reportsThatNoOtherServerExists() {
-            var singleServer = context(upServer(ALPHA, I2, 8192));
+            var singleServer = context(upServer(ALPHA, INCARNATION_2, 8192));
             assertThat(VmExplanation.of(UNMIRRORED, singleServer.view()))
                     .contains("Only this server has")
                     .contains("no other server to replicate to");
@@ -1163,23 +1163,23 @@ class VmMirrorTest {
             assertThat(VmPendingActions.pendingActions(MIRRORED))
                     .containsExactly(
                             new VmAction.CheckRunning(ALPHA_REPLICA, ProtectionLevel.RESTART),
-                            new VmAction.CheckIncarnation(ALPHA, I2),
-                            new VmAction.Reserve(ALPHA, E7, MEMORY_MIB),
+                            new VmAction.CheckIncarnation(ALPHA, INCARNATION_2),
+                            new VmAction.Reserve(ALPHA, EPOCH_7, MEMORY_MIB),
                             new VmAction.CheckRunning(BETA_REPLICA, ProtectionLevel.RESTART),
-                            new VmAction.CheckIncarnation(BETA, I1),
-                            new VmAction.Reserve(BETA, E8, 0));
+                            new VmAction.CheckIncarnation(BETA, INCARNATION_1),
+                            new VmAction.Reserve(BETA, EPOCH_8, 0));
         }
 
         @Test
-        void killsReportedReplicaUnlessItIsTheMirror() {
-            assertIgnored(MIRRORED, BOTH_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
+        void killsDiscoveredReplicaUnlessItIsTheMirror() {
+            assertIgnored(MIRRORED, BOTH_SERVERS_UP, new VmInput.ReplicaSeen(BETA_REPLICA));
             assertThat(
                             assertAccepted(
                                             UNMIRRORED,
-                                            BOTH_UP,
-                                            new VmInput.ReplicaSeen(runRight(E7, BETA, I1)))
+                                            BOTH_SERVERS_UP,
+                                            new VmInput.ReplicaSeen(replicaId(EPOCH_7, BETA, INCARNATION_1)))
                                     .actions())
-                    .containsExactly(new VmAction.StopReplica(runRight(E7, BETA, I1), true));
+                    .containsExactly(new VmAction.StopReplica(replicaId(EPOCH_7, BETA, INCARNATION_1), true));
         }
     }
 }

@@ -2,20 +2,20 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.unreachableServer;
 import static dev.belay.decision.Samples.upServer;
@@ -80,29 +80,29 @@ class VmPlacementTest {
     void waitsForServerWithLocalDisk(boolean locationRecorded) {
         var vm =
                 Vm.create(Samples.spec(WEB, DiskKind.LOCAL), DesiredState.RUNNING, Epoch.NONE)
-                        .with(E7);
+                        .withGrantedEpoch(EPOCH_7);
         var started =
                 locationRecorded
                         ? stateAfter(
                                 new Starting(vm, ALPHA_REPLICA),
-                                BOTH_UP,
+                                BOTH_SERVERS_UP,
                                 new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of()))
                         : new VmState.Running(vm, ALPHA_REPLICA);
         var failingOver =
-                stateAfter(started, ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, I2, List.of()));
+                stateAfter(started, ONLY_BETA_UP, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         var fenced =
                 stateAfter(
                         failingOver,
                         ONLY_BETA_UP,
                         new VmInput.FenceProved(
                                 ALPHA,
-                                I2,
-                                new FencingProof(FencingProof.Kind.LEASE, "lease expired", AT)));
+                                INCARNATION_2,
+                                new FencingProof(FencingProof.Kind.LEASE, "lease expired", NOW)));
 
         assertThat(fenced).isInstanceOf(Waiting.class);
         assertThat(VmExplanation.of(fenced, ONLY_BETA_UP.view()))
                 .contains("beta: the VM's local disk is on alpha");
-        assertPlacingOn(ALPHA, stateAfter(fenced, BOTH_UP, new VmInput.Tick()));
+        assertPlacingOn(ALPHA, stateAfter(fenced, BOTH_SERVERS_UP, new VmInput.Tick()));
     }
 
     private static void assertPlacingOn(ServerName server, VmState state) {
@@ -117,7 +117,7 @@ class VmPlacementTest {
         var placement = new Placement(NONE, List.of(BETA), NONE);
 
         assertPlacingOn(
-                BETA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096)));
+                BETA, createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096)));
     }
 
     @Test
@@ -125,27 +125,27 @@ class VmPlacementTest {
         var placement = new Placement(NONE, NONE, List.of(ALPHA));
 
         assertPlacingOn(
-                BETA, createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 4096)));
+                BETA, createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 4096)));
         assertPlacingOn(
                 ALPHA,
-                createVm(placement, upServer(ALPHA, I2, 8192), upServer(BETA, I1, MEMORY_MIB - 1)));
+                createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, MEMORY_MIB - 1)));
     }
 
     @Test
-    void choosesByFreeMemoryThenByNameByDefault() {
+    void choosesMostFreeMemoryAndBreaksTiesByName() {
         assertPlacingOn(
                 BETA,
-                createVm(Placement.ANYWHERE, upServer(ALPHA, I2, 4096), upServer(BETA, I1, 8192)));
+                createVm(Placement.ANYWHERE, upServer(ALPHA, INCARNATION_2, 4096), upServer(BETA, INCARNATION_1, 8192)));
         assertPlacingOn(
                 ALPHA,
-                createVm(Placement.ANYWHERE, upServer(BETA, I1, 4096), upServer(ALPHA, I2, 4096)));
+                createVm(Placement.ANYWHERE, upServer(BETA, INCARNATION_1, 4096), upServer(ALPHA, INCARNATION_2, 4096)));
     }
 
     @Test
     void waitsForAllowedServer() {
         var placement = new Placement(List.of(BETA), NONE, NONE);
 
-        assertThat(createVm(placement, upServer(ALPHA, I2, 8192), downServer(BETA, I1)))
+        assertThat(createVm(placement, upServer(ALPHA, INCARNATION_2, 8192), downServer(BETA, INCARNATION_1)))
                 .isInstanceOf(Waiting.class);
     }
 
@@ -153,7 +153,7 @@ class VmPlacementTest {
     void skipsUnreachableServersAndExplainsWhy() {
         var servers =
                 new ServerView[] {
-                    unreachableServer(ALPHA, I2, false), unreachableServer(BETA, I1, true)
+                    unreachableServer(ALPHA, INCARNATION_2, false), unreachableServer(BETA, INCARNATION_1, true)
                 };
         var state = createVm(Placement.ANYWHERE, servers);
 
@@ -167,9 +167,9 @@ class VmPlacementTest {
     @Test
     void waitsAfterAllServersHaveRefused() {
         var placing =
-                new Placing(enabledVm(), BETA, List.of(new PlacementRefusal(ALPHA, "full", true)));
+                new Placing(vmThatShouldRun(), BETA, List.of(new PlacementRefusal(ALPHA, "full", true)));
 
-        assertThat(stateAfter(placing, BOTH_UP, new VmInput.ReservationRefused(BETA, E8, "full")))
+        assertThat(stateAfter(placing, BOTH_SERVERS_UP, new VmInput.ReservationRefused(BETA, EPOCH_8, "full")))
                 .isInstanceOfSatisfying(
                         Waiting.class,
                         waiting ->
@@ -183,8 +183,8 @@ class VmPlacementTest {
     void retryDelayGrowsWithFailures(int failures, int seconds) {
         assertThat(
                         VmPendingActions.pendingActions(
-                                new Waiting(enabledVm().withFailures(failures), List.of())))
-                .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(seconds), E7));
+                                new Waiting(vmThatShouldRun().withConsecutiveFailures(failures), List.of())))
+                .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(seconds), EPOCH_7));
     }
 
     /**
@@ -192,15 +192,15 @@ class VmPlacementTest {
      * retry.
      */
     @Test
-    void refusalsDoNotDependOnOrderOfServersOrClaims() {
-        var alpha = downServer(ALPHA, I2);
-        var beta = upServer(BETA, I1, 4096);
+    void refusalsDoNotDependOnOrderOfServersOrMemoryClaims() {
+        var alpha = downServer(ALPHA, INCARNATION_2);
+        var beta = upServer(BETA, INCARNATION_1, 4096);
         var app = memoryClaim("app", 10, 4096);
         var db = memoryClaim("db", 10, 4096);
         var tick = new VmInput.Tick();
         var state =
                 stateAfter(
-                        new Waiting(enabledVm(), List.of()),
+                        new Waiting(vmThatShouldRun(), List.of()),
                         contextOf(List.of(alpha, beta), List.of(app, db)),
                         tick);
 
@@ -212,6 +212,6 @@ class VmPlacementTest {
 
     private static VmDecisionContext contextOf(List<ServerView> servers, List<MemoryClaim> claims) {
         return new VmDecisionContext(
-                AT, "witness", new ClusterView(servers, Optional.empty(), claims));
+                NOW, "witness", new ClusterView(servers, Optional.empty(), claims));
     }
 }

@@ -2,24 +2,24 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.PAIR_SPEC;
+import static dev.belay.decision.Samples.LOCKSTEP_SPEC;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vmInFailover;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -40,7 +40,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Starting;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Nested;
@@ -50,9 +50,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests when and where a failed VM restarts, and the contents of its failover report. */
 class VmRecoveryTest {
-    private static final RunRight NEXT_RUN_RIGHT = runRight(E8, ALPHA, I2);
-    private static final VmAction SCHEDULE_STABILIZED =
-            new VmAction.ScheduleStabilized(Duration.ofSeconds(60), E7);
+    private static final ReplicaId NEXT_REPLICA_ID = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
+    private static final VmAction SCHEDULE_COUNT_RESET =
+            new VmAction.ScheduleFailureCountReset(Duration.ofSeconds(60), EPOCH_7);
 
     private static Accepted<VmEvent, VmAction> decide(
             VmState state, VmDecisionContext context, VmInput input) {
@@ -60,10 +60,10 @@ class VmRecoveryTest {
     }
 
     private static Accepted<VmEvent, VmAction> decide(VmState state, VmInput input) {
-        return decide(state, BOTH_UP, input);
+        return decide(state, BOTH_SERVERS_UP, input);
     }
 
-    private static VmInput replicaTerminated(Cause cause) {
+    private static VmInput alphaReplicaGone(Cause cause) {
         return new VmInput.ReplicaGone(ALPHA_REPLICA, cause, "detail");
     }
 
@@ -73,8 +73,8 @@ class VmRecoveryTest {
                 running, decide(running, new VmInput.GuestPanicked(ALPHA_REPLICA)).events());
     }
 
-    private static VmInput serverLost() {
-        return new VmInput.ServerLost(ALPHA, I2, List.of());
+    private static VmInput alphaLost() {
+        return new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of());
     }
 
     @Nested
@@ -82,51 +82,51 @@ class VmRecoveryTest {
         @ParameterizedTest
         @CsvSource({"DIED,1", "POWERED_OFF,0", "LEASE,0", "STOPPED,0"})
         void countsOnlyCrashes(Cause cause, int failures) {
-            var state = new Running(enabledVm(), ALPHA_REPLICA);
+            var state = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
             assertThat(
                             VmStateMachine.vm(
                                             applyEvents(
                                                     state,
-                                                    decide(state, replicaTerminated(cause))
+                                                    decide(state, alphaReplicaGone(cause))
                                                             .events()))
-                                    .failures())
+                                    .consecutiveFailures())
                     .isEqualTo(failures);
         }
 
         @Test
         void resetsAfterStableRun() {
-            var runningAfterFailure = new Running(enabledVm().withFailures(1), ALPHA_REPLICA);
+            var runningAfterFailure = new Running(vmThatShouldRun().withConsecutiveFailures(1), ALPHA_REPLICA);
             var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
             assertThat(
                             decide(
                                             new Starting(
-                                                    enabledVm().withFailures(1), ALPHA_REPLICA),
+                                                    vmThatShouldRun().withConsecutiveFailures(1), ALPHA_REPLICA),
                                             started)
                                     .actions())
-                    .containsExactly(SCHEDULE_STABILIZED);
+                    .containsExactly(SCHEDULE_COUNT_RESET);
             assertThat(VmPendingActions.pendingActions(runningAfterFailure))
-                    .contains(SCHEDULE_STABILIZED);
-            assertThat(decide(runningAfterFailure, new VmInput.Stabilized(E7)).events())
-                    .containsExactly(new VmEvent.VmStabilized(AT, E7));
+                    .contains(SCHEDULE_COUNT_RESET);
+            assertThat(decide(runningAfterFailure, new VmInput.Stabilized(EPOCH_7)).events())
+                    .containsExactly(new VmEvent.VmStabilized(NOW, EPOCH_7));
             assertThat(
                             VmStateMachine.decide(
-                                    runningAfterFailure, BOTH_UP, new VmInput.Stabilized(E6)))
+                                    runningAfterFailure, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_6)))
                     .as("timer of an earlier epoch")
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
         void schedulesNoResetWithoutFailures() {
-            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
             var started = new VmInput.ReplicaStarted(ALPHA_REPLICA, "pid 1", List.of());
 
-            assertThat(decide(new Starting(enabledVm(), ALPHA_REPLICA), started).actions())
+            assertThat(decide(new Starting(vmThatShouldRun(), ALPHA_REPLICA), started).actions())
                     .isEmpty();
             assertThat(VmPendingActions.pendingActions(running))
-                    .doesNotContain(SCHEDULE_STABILIZED);
-            assertThat(VmStateMachine.decide(running, BOTH_UP, new VmInput.Stabilized(E7)))
+                    .doesNotContain(SCHEDULE_COUNT_RESET);
+            assertThat(VmStateMachine.decide(running, BOTH_SERVERS_UP, new VmInput.Stabilized(EPOCH_7)))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -136,76 +136,76 @@ class VmRecoveryTest {
             var backoff = Duration.ofSeconds(seconds);
             var decision =
                     decide(
-                            new Running(enabledVm().withFailures(previousFailures), ALPHA_REPLICA),
-                            replicaTerminated(Cause.DIED));
+                            new Running(vmThatShouldRun().withConsecutiveFailures(previousFailures), ALPHA_REPLICA),
+                            alphaReplicaGone(Cause.DIED));
 
             assertThat(decision.events())
-                    .contains(new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, backoff));
+                    .contains(new VmEvent.BackOffBegan(NOW, ALPHA_REPLICA, backoff));
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.ScheduleBackOffEnd(backoff, E7));
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(backoff, EPOCH_7));
         }
     }
 
     @Nested
     class RestartLocation {
         @Test
-        void thirdStartFailureStillTriesAnotherServerWithoutBackoff() {
+        void triesAnotherServerWithoutBackoffEvenAfterThirdStartFailure() {
             var startFailed = new VmInput.ReplicaStartFailed(ALPHA_REPLICA, "no QEMU", true, false);
 
             assertThat(
                             decide(
                                             new Starting(
-                                                    enabledVm().withFailures(2), ALPHA_REPLICA),
+                                                    vmThatShouldRun().withConsecutiveFailures(2), ALPHA_REPLICA),
                                             startFailed)
                                     .actions())
                     .containsExactly(
-                            new VmAction.Release(ALPHA, E7),
-                            new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                            new VmAction.Release(ALPHA, EPOCH_7),
+                            new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
         }
 
         @Test
         void restartsInPlaceUpToThirdFailure() {
             var state =
                     new BackingOff(
-                            enabledVm().withFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
+                            vmThatShouldRun().withConsecutiveFailures(3), ALPHA_REPLICA, Duration.ofSeconds(2));
 
-            assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
+            assertThat(decide(state, new VmInput.BackOffElapsed(EPOCH_7)).actions())
                     .containsExactly(
-                            new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
+                            new VmAction.StartReplica(NEXT_REPLICA_ID, SPEC, DiskHistory.NONE));
         }
 
         @Test
         void restartsInPlaceWhenNoOtherServerHasUpToDateDisks() {
             var state =
                     new BackingOff(
-                            lockstepVm().withFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
+                            lockstepVm().withConsecutiveFailures(9), ALPHA_REPLICA, Duration.ofSeconds(30));
 
-            assertThat(decide(state, new VmInput.BackOffElapsed(E7)).actions())
+            assertThat(decide(state, new VmInput.BackOffElapsed(EPOCH_7)).actions())
                     .containsExactly(
                             new VmAction.StartReplica(
-                                    NEXT_RUN_RIGHT, PAIR_SPEC, DiskHistory.HAS_RUN));
+                                    NEXT_REPLICA_ID, LOCKSTEP_SPEC, DiskHistory.HAS_RUN));
         }
 
         @Test
         void backoffEndsEarlyOnlyWhenOwnServerIsLost() {
             var state =
                     new BackingOff(
-                            enabledVm().withFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
+                            vmThatShouldRun().withConsecutiveFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
 
-            assertThat(decide(state, ONLY_BETA_UP, serverLost()).actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+            assertThat(decide(state, ONLY_BETA_UP, alphaLost()).actions())
+                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
             for (var unrelatedLoss :
                     List.of(
-                            new VmInput.ServerLost(BETA, I1, List.of()),
-                            new VmInput.ServerLost(ALPHA, I1, List.of()))) {
-                assertThat(VmStateMachine.decide(state, BOTH_UP, unrelatedLoss))
+                            new VmInput.ServerLost(BETA, INCARNATION_1, List.of()),
+                            new VmInput.ServerLost(ALPHA, INCARNATION_1, List.of()))) {
+                assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, unrelatedLoss))
                         .isInstanceOf(Ignored.class);
             }
         }
 
         @Test
         void restartsElsewhereAfterDiskFailure() {
-            var running = new Running(enabledVm(), ALPHA_REPLICA);
+            var running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
             var stopDecision =
                     decide(running, new VmInput.DiskFailed(ALPHA_REPLICA, "root", "EIO"));
             assertThat(stopDecision.actions())
@@ -214,12 +214,12 @@ class VmRecoveryTest {
             assertThat(
                             decide(
                                     applyEvents(running, stopDecision.events()),
-                                    replicaTerminated(Cause.STOPPED)))
+                                    alphaReplicaGone(Cause.STOPPED)))
                     .satisfies(decision ->
                             assertThat(decision.events())
                                     .contains(
                                             new VmEvent.PlacementTried(
-                                                    AT,
+                                                    NOW,
                                                     BETA,
                                                     List.of(
                                                             new PlacementRefusal(
@@ -229,29 +229,29 @@ class VmRecoveryTest {
                     .satisfies(decision ->
                             assertThat(decision.actions())
                                     .containsExactly(
-                                            new VmAction.Release(ALPHA, E7),
-                                            new VmAction.Reserve(BETA, E8, MEMORY_MIB)));
+                                            new VmAction.Release(ALPHA, EPOCH_7),
+                                            new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB)));
         }
 
         @Test
         void restartsImmediatelyAfterFirstPanicAndBacksOffAfterSecond() {
-            var firstPanic = afterPanic(enabledVm());
-            assertThat(decide(firstPanic, replicaTerminated(Cause.STOPPED)).actions())
+            var afterFirstPanic = afterPanic(vmThatShouldRun());
+            assertThat(decide(afterFirstPanic, alphaReplicaGone(Cause.STOPPED)).actions())
                     .containsExactly(
-                            new VmAction.StartReplica(NEXT_RUN_RIGHT, SPEC, DiskHistory.NONE));
+                            new VmAction.StartReplica(NEXT_REPLICA_ID, SPEC, DiskHistory.NONE));
 
-            var secondPanic = afterPanic(enabledVm().withFailures(1));
-            assertThat(decide(secondPanic, replicaTerminated(Cause.STOPPED)).actions())
-                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E7));
+            var afterSecondPanic = afterPanic(vmThatShouldRun().withConsecutiveFailures(1));
+            assertThat(decide(afterSecondPanic, alphaReplicaGone(Cause.STOPPED)).actions())
+                    .containsExactly(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_7));
         }
     }
 
     @Nested
     class FailoverReport {
-        private final VmState running = new Running(enabledVm(), ALPHA_REPLICA);
+        private final VmState running = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
         private static VmEvent failoverBegan(int number, String cause, boolean needsFencing) {
-            return new VmEvent.FailoverBegan(AT, number, cause, ALPHA_REPLICA, needsFencing);
+            return new VmEvent.FailoverBegan(NOW, number, cause, ALPHA_REPLICA, needsFencing);
         }
 
         @ParameterizedTest
@@ -263,7 +263,7 @@ class VmRecoveryTest {
                     "STOPPED|stopped: detail"
                 })
         void recordsWhyReplicaExited(Cause cause, String description) {
-            var decision = decide(running, replicaTerminated(cause));
+            var decision = decide(running, alphaReplicaGone(cause));
 
             assertThat(decision.events()).first().isEqualTo(failoverBegan(1, description, false));
             assertThat(
@@ -272,7 +272,7 @@ class VmRecoveryTest {
                                     .orElseThrow()
                                     .steps())
                     .first()
-                    .isEqualTo(new Failover.Step(AT, "alpha", description, -1));
+                    .isEqualTo(new Failover.Step(NOW, "alpha", description, -1));
         }
 
         @Test
@@ -285,18 +285,18 @@ class VmRecoveryTest {
         @Test
         void failoverEndsOnRestartAndNextFailoverGetsNextNumber() {
             var afterCrash =
-                    applyEvents(running, decide(running, replicaTerminated(Cause.DIED)).events());
-            var started = new VmInput.ReplicaStarted(NEXT_RUN_RIGHT, "pid 1", List.of());
+                    applyEvents(running, decide(running, alphaReplicaGone(Cause.DIED)).events());
+            var started = new VmInput.ReplicaStarted(NEXT_REPLICA_ID, "pid 1", List.of());
             var restarted = applyEvents(afterCrash, decide(afterCrash, started).events());
 
             assertThat(VmStateMachine.vm(restarted).failover()).isEmpty();
-            assertThat(VmStateMachine.vm(restarted).reports())
+            assertThat(VmStateMachine.vm(restarted).failoverReports())
                     .singleElement()
                     .satisfies(report -> {
                         assertThat(report.number()).isEqualTo(1);
                         assertThat(report.to()).contains(ALPHA);
                     });
-            assertThat(decide(restarted, new VmInput.GuestPanicked(NEXT_RUN_RIGHT)).events())
+            assertThat(decide(restarted, new VmInput.GuestPanicked(NEXT_REPLICA_ID)).events())
                     .first()
                     .isInstanceOfSatisfying(
                             VmEvent.FailoverBegan.class,
@@ -307,9 +307,9 @@ class VmRecoveryTest {
         void furtherFailuresBelongToSameFailover() {
             var state = new Starting(vmInFailover(), ALPHA_REPLICA);
 
-            assertThat(decide(state, replicaTerminated(Cause.DIED)).events())
+            assertThat(decide(state, alphaReplicaGone(Cause.DIED)).events())
                     .noneMatch(VmEvent.FailoverBegan.class::isInstance);
-            assertThat(decide(state, serverLost()).events())
+            assertThat(decide(state, alphaLost()).events())
                     .contains(failoverBegan(1, "server alpha is down", true));
         }
 
@@ -319,7 +319,7 @@ class VmRecoveryTest {
             var stopped = applyEvents(waiting, decide(waiting, new VmInput.Stop(false)).events());
 
             assertThat(VmStateMachine.vm(stopped).failover()).isEmpty();
-            assertThat(VmStateMachine.vm(stopped).reports()).hasSize(1);
+            assertThat(VmStateMachine.vm(stopped).failoverReports()).hasSize(1);
         }
 
         /**
@@ -330,21 +330,21 @@ class VmRecoveryTest {
         void crashStartsNoFailoverWhenStopWasRequested() {
             var vm =
                     lockstepVm()
-                            .with(E8)
+                            .withGrantedEpoch(EPOCH_8)
                             .withTerminatingReplica(BETA_REPLICA)
                             .withDesiredState(DesiredState.STOPPED, false);
 
             assertThat(
                             decide(
                                     new GoingSolo(vm, ALPHA_REPLICA, BETA_REPLICA),
-                                    replicaTerminated(Cause.DIED)))
+                                    alphaReplicaGone(Cause.DIED)))
                     .isEqualTo(
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    AT, ALPHA_REPLICA, "QEMU exited: detail", true),
-                                            new VmEvent.VmStopped(AT)),
-                                    List.of(new VmAction.Release(ALPHA, E7))));
+                                                    NOW, ALPHA_REPLICA, "QEMU exited: detail", true),
+                                            new VmEvent.VmStopped(NOW)),
+                                    List.of(new VmAction.Release(ALPHA, EPOCH_7))));
         }
     }
 }

@@ -4,8 +4,8 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.vm;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -34,20 +34,20 @@ class VmRequestsTest {
     private static final VmAction KILL_PRIMARY = new VmAction.StopReplica(ALPHA_REPLICA, true);
     private static final VmAction KILL_SECONDARY = new VmAction.StopReplica(BETA_REPLICA, true);
 
-    private static List<VmAction> actions(VmState state, VmInput input) {
-        return ((Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, BOTH_UP, input))
+    private static List<VmAction> decideActions(VmState state, VmInput input) {
+        return ((Accepted<VmEvent, VmAction>) VmStateMachine.decide(state, BOTH_SERVERS_UP, input))
                 .actions();
     }
 
     private static void assertIgnored(VmState state, VmInput input) {
-        assertThat(VmStateMachine.decide(state, BOTH_UP, input)).isInstanceOf(Ignored.class);
+        assertThat(VmStateMachine.decide(state, BOTH_SERVERS_UP, input)).isInstanceOf(Ignored.class);
     }
 
     @Test
     void forcedStopOverridesGracefulStop() {
         var stopping = new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, false, false);
 
-        assertThat(actions(stopping, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertThat(decideActions(stopping, FORCED_STOP)).containsExactly(KILL_PRIMARY);
         assertIgnored(stopping, GRACEFUL_STOP);
         assertIgnored(
                 new Stopping(vm(DesiredState.STOPPED), ALPHA_REPLICA, true, false), FORCED_STOP);
@@ -57,32 +57,32 @@ class VmRequestsTest {
     void forcedStopOverridesPlannedRestart() {
         var restarting = new Stopping(vm(DesiredState.RUNNING), ALPHA_REPLICA, false, true);
 
-        assertThat(actions(restarting, FORCED_STOP)).containsExactly(KILL_PRIMARY);
-        assertThat(actions(restarting, GRACEFUL_STOP)).isEmpty();
+        assertThat(decideActions(restarting, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertThat(decideActions(restarting, GRACEFUL_STOP)).isEmpty();
     }
 
     @Test
     void gracefulStopAbortsSyncFirst() {
         var syncing =
-                new Syncing(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
+                new Syncing(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.DISKS, 0);
 
-        assertThat(actions(syncing, GRACEFUL_STOP))
+        assertThat(decideActions(syncing, GRACEFUL_STOP))
                 .containsExactly(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA), KILL_SECONDARY);
-        assertThat(actions(syncing, FORCED_STOP)).containsExactly(KILL_SECONDARY, KILL_PRIMARY);
+        assertThat(decideActions(syncing, FORCED_STOP)).containsExactly(KILL_SECONDARY, KILL_PRIMARY);
     }
 
     @Test
     void forcedStopDoesNotWaitForLockstepPairToSplit() {
-        var goingSolo = new GoingSolo(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+        var goingSolo = new GoingSolo(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
         var stopPending =
                 new GoingSolo(
-                        lockstepVm().with(E8).withDesiredState(DesiredState.STOPPED, false),
+                        lockstepVm().withGrantedEpoch(EPOCH_8).withDesiredState(DesiredState.STOPPED, false),
                         ALPHA_REPLICA,
                         BETA_REPLICA);
 
-        assertThat(actions(goingSolo, GRACEFUL_STOP)).isEmpty();
-        assertThat(actions(goingSolo, FORCED_STOP)).containsExactly(KILL_PRIMARY);
-        assertThat(actions(stopPending, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertThat(decideActions(goingSolo, GRACEFUL_STOP)).isEmpty();
+        assertThat(decideActions(goingSolo, FORCED_STOP)).containsExactly(KILL_PRIMARY);
+        assertThat(decideActions(stopPending, FORCED_STOP)).containsExactly(KILL_PRIMARY);
     }
 
     /** A graceful stop stays pending if neither server is reachable when it is requested. */
@@ -90,11 +90,11 @@ class VmRequestsTest {
     void forcedStopOverridesPendingStopOfLockstepVm() {
         var vm =
                 lockstepVm()
-                        .with(E8)
+                        .withGrantedEpoch(EPOCH_8)
                         .withUpToDateDisksOn(ALPHA, BETA)
                         .withDesiredState(DesiredState.STOPPED, false);
 
-        assertThat(actions(new Lockstep(vm, ALPHA_REPLICA, BETA_REPLICA), FORCED_STOP))
+        assertThat(decideActions(new Lockstep(vm, ALPHA_REPLICA, BETA_REPLICA), FORCED_STOP))
                 .containsExactly(KILL_SECONDARY, KILL_PRIMARY);
         assertIgnored(new Lockstep(vm, ALPHA_REPLICA, BETA_REPLICA), GRACEFUL_STOP);
     }

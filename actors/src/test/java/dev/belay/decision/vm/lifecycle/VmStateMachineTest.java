@@ -2,24 +2,24 @@ package dev.belay.decision.vm.lifecycle;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E6;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
-import static dev.belay.decision.Samples.I3;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_6;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
+import static dev.belay.decision.Samples.INCARNATION_3;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NO_SERVERS;
 import static dev.belay.decision.Samples.ONLY_BETA_UP;
-import static dev.belay.decision.Samples.PROOF;
+import static dev.belay.decision.Samples.LEASE_EXPIRY_PROOF;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.accepted;
 import static dev.belay.decision.Samples.applyEvents;
-import static dev.belay.decision.Samples.enabledVm;
-import static dev.belay.decision.Samples.runRight;
+import static dev.belay.decision.Samples.vmThatShouldRun;
+import static dev.belay.decision.Samples.replicaId;
 import static dev.belay.decision.Samples.vm;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -34,7 +34,7 @@ import dev.belay.decision.VmAction;
 import dev.belay.decision.VmInput;
 import dev.belay.decision.vm.placement.VmPriority;
 import dev.belay.decision.vm.state.PlacementRefusal;
-import dev.belay.decision.vm.state.RunRights;
+import dev.belay.decision.vm.state.ReplicaIds;
 import dev.belay.decision.vm.state.Vm;
 import dev.belay.decision.vm.state.VmEvent;
 import dev.belay.decision.vm.state.VmState;
@@ -49,7 +49,7 @@ import dev.belay.decision.vm.state.VmState.Stopped;
 import dev.belay.decision.vm.state.VmState.Stopping;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Nested;
@@ -61,33 +61,33 @@ import org.junit.jupiter.api.Test;
  * is fenced. A fencing proof confirms that an incarnation runs no VMs.
  */
 class VmStateMachineTest {
-    private static final VmState RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
-    private static final RunRight STALE_RUN_RIGHT = runRight(E6, ALPHA, I2);
+    private static final VmState RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
+    private static final ReplicaId STALE_REPLICA_ID = replicaId(EPOCH_6, ALPHA, INCARNATION_2);
 
     private static Decision<VmEvent, VmAction> decide(VmState state, VmInput input) {
-        return VmStateMachine.decide(state, BOTH_UP, input);
+        return VmStateMachine.decide(state, BOTH_SERVERS_UP, input);
     }
 
-    private static VmInput replicaDied(RunRight runRight) {
-        return new VmInput.ReplicaGone(runRight, VmInput.Cause.DIED, "signal 9");
+    private static VmInput replicaDied(ReplicaId replicaId) {
+        return new VmInput.ReplicaGone(replicaId, VmInput.Cause.DIED, "signal 9");
     }
 
     @Nested
     class WhenAbsent {
         @Test
-        void reservesMemoryForNewVmOnServerWithMostFreeMemory() {
-            assertThat(decide(new Absent(E7), new VmInput.Create(SPEC, true)))
+        void placesNewVmOnServerWithMostFreeMemory() {
+            assertThat(decide(new Absent(EPOCH_7), new VmInput.Create(SPEC, true)))
                     .isEqualTo(
                             accepted(
                                     List.of(
-                                            new VmEvent.VmCreated(AT, SPEC, DesiredState.RUNNING),
-                                            new VmEvent.PlacementTried(AT, ALPHA, List.of())),
-                                    List.of(new VmAction.Reserve(ALPHA, E8, MEMORY_MIB))));
+                                            new VmEvent.VmCreated(NOW, SPEC, DesiredState.RUNNING),
+                                            new VmEvent.PlacementTried(NOW, ALPHA, List.of())),
+                                    List.of(new VmAction.Reserve(ALPHA, EPOCH_8, MEMORY_MIB))));
         }
 
         @Test
         void killsLeftoverReplicaOfDeletedVm() {
-            assertThat(decide(new Absent(E7), new VmInput.ReplicaSeen(ALPHA_REPLICA)))
+            assertThat(decide(new Absent(EPOCH_7), new VmInput.ReplicaSeen(ALPHA_REPLICA)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
@@ -96,64 +96,64 @@ class VmStateMachineTest {
 
         @Test
         void doesNotReuseEpochsOfDeletedVm() {
-            var created = decide(new Absent(E7), new VmInput.Create(SPEC, false));
+            var created = decide(new Absent(EPOCH_7), new VmInput.Create(SPEC, false));
 
             assertThat(
                             applyEvents(
-                                    new Absent(E7),
+                                    new Absent(EPOCH_7),
                                     ((Accepted<VmEvent, VmAction>) created).events()))
-                    .isEqualTo(new Stopped(Vm.create(SPEC, DesiredState.STOPPED, E7)));
+                    .isEqualTo(new Stopped(Vm.create(SPEC, DesiredState.STOPPED, EPOCH_7)));
         }
     }
 
     @Nested
     class WhenPlacing {
-        private final VmState placing = new Placing(enabledVm(), ALPHA, List.of());
+        private final VmState placing = new Placing(vmThatShouldRun(), ALPHA, List.of());
 
         @Test
         void grantsNextEpochAndStartsOnceMemoryIsReserved() {
-            var runRight = runRight(E8, ALPHA, I2);
+            var replicaId = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
 
-            assertThat(decide(placing, new VmInput.Reserved(ALPHA, I2, E8)))
+            assertThat(decide(placing, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_8)))
                     .isEqualTo(
                             accepted(
-                                    List.of(new VmEvent.RunRightGranted(AT, runRight)),
+                                    List.of(new VmEvent.StartGranted(NOW, replicaId)),
                                     List.of(
                                             new VmAction.StartReplica(
-                                                    runRight, SPEC, DiskHistory.NONE))));
+                                                    replicaId, SPEC, DiskHistory.NONE))));
         }
 
         @Test
         void ignoresReservationForEarlierEpoch() {
-            assertThat(decide(placing, new VmInput.Reserved(ALPHA, I2, E7)))
+            assertThat(decide(placing, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
-        void releasesReservationFromNonCandidate() {
-            assertThat(decide(placing, new VmInput.Reserved(BETA, I1, E8)))
-                    .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, E8))));
+        void releasesReservationOnServerThatWasNotChosen() {
+            assertThat(decide(placing, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8)))
+                    .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, EPOCH_8))));
         }
 
         @Test
         void triesNextServerAfterRefusal() {
             var refusals = List.of(new PlacementRefusal(ALPHA, "full", true));
 
-            assertThat(decide(placing, new VmInput.ReservationRefused(ALPHA, E8, "full")))
+            assertThat(decide(placing, new VmInput.ReservationRefused(ALPHA, EPOCH_8, "full")))
                     .isEqualTo(
                             accepted(
-                                    List.of(new VmEvent.PlacementTried(AT, BETA, refusals)),
-                                    List.of(new VmAction.Reserve(BETA, E8, MEMORY_MIB))));
+                                    List.of(new VmEvent.PlacementTried(NOW, BETA, refusals)),
+                                    List.of(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB))));
         }
 
         @Test
-        void skipsUnreachableCandidate() {
+        void triesNextServerWhenChosenServerIsUnreachable() {
             assertThat(VmStateMachine.decide(placing, ONLY_BETA_UP, new VmInput.Tick()))
                     .isEqualTo(
                             accepted(
                                     List.of(
                                             new VmEvent.PlacementTried(
-                                                    AT,
+                                                    NOW,
                                                     BETA,
                                                     List.of(
                                                             new PlacementRefusal(
@@ -161,18 +161,18 @@ class VmStateMachineTest {
                                                                     "not responding",
                                                                     true)))),
                                     List.of(
-                                            new VmAction.Release(ALPHA, E8),
-                                            new VmAction.Reserve(BETA, E8, MEMORY_MIB))));
+                                            new VmAction.Release(ALPHA, EPOCH_8),
+                                            new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB))));
         }
     }
 
     @Nested
     class WhenStarting {
-        private final VmState starting = new Starting(enabledVm(), ALPHA_REPLICA);
+        private final VmState starting = new Starting(vmThatShouldRun(), ALPHA_REPLICA);
 
         @Test
         void ignoresStartReportForEarlierEpoch() {
-            assertThat(decide(starting, new VmInput.ReplicaStarted(STALE_RUN_RIGHT, "", List.of())))
+            assertThat(decide(starting, new VmInput.ReplicaStarted(STALE_REPLICA_ID, "", List.of())))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -187,21 +187,21 @@ class VmStateMachineTest {
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    AT, ALPHA_REPLICA, "no image", true),
+                                                    NOW, ALPHA_REPLICA, "no image", true),
                                             new VmEvent.PlacementTried(
-                                                    AT,
+                                                    NOW,
                                                     BETA,
                                                     List.of(
                                                             new PlacementRefusal(
                                                                     ALPHA, "no image", true)))),
                                     List.of(
-                                            new VmAction.Release(ALPHA, E7),
-                                            new VmAction.Reserve(BETA, E8, MEMORY_MIB))));
+                                            new VmAction.Release(ALPHA, EPOCH_7),
+                                            new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB))));
         }
 
         @Test
         void backsOffAfterRepeatedFailuresEvenIfAnotherServerIsEligible() {
-            var failedRepeatedly = new Starting(enabledVm().withFailures(3), ALPHA_REPLICA);
+            var failedRepeatedly = new Starting(vmThatShouldRun().withConsecutiveFailures(3), ALPHA_REPLICA);
             assertThat(
                             decide(
                                     failedRepeatedly,
@@ -222,19 +222,19 @@ class VmStateMachineTest {
         void restartsDeadReplicaOnSameServerWithNextEpoch() {
             var decision =
                     (Accepted<VmEvent, VmAction>) decide(RUNNING, replicaDied(ALPHA_REPLICA));
-            var nextRunRight = runRight(E8, ALPHA, I2);
+            var nextReplicaId = replicaId(EPOCH_8, ALPHA, INCARNATION_2);
 
-            assertThat(decision.events()).contains(new VmEvent.RunRightGranted(AT, nextRunRight));
+            assertThat(decision.events()).contains(new VmEvent.StartGranted(NOW, nextReplicaId));
             assertThat(decision.actions())
                     .containsExactly(
-                            new VmAction.StartReplica(nextRunRight, SPEC, DiskHistory.NONE));
-            assertThat(RunRights.current(applyEvents(RUNNING, decision.events())))
-                    .contains(nextRunRight);
+                            new VmAction.StartReplica(nextReplicaId, SPEC, DiskHistory.NONE));
+            assertThat(ReplicaIds.current(applyEvents(RUNNING, decision.events())))
+                    .contains(nextReplicaId);
         }
 
         @Test
         void ignoresExitOfEarlierEpoch() {
-            assertThat(decide(RUNNING, replicaDied(STALE_RUN_RIGHT))).isInstanceOf(Ignored.class);
+            assertThat(decide(RUNNING, replicaDied(STALE_REPLICA_ID))).isInstanceOf(Ignored.class);
         }
 
         @Test
@@ -245,23 +245,23 @@ class VmStateMachineTest {
                                     RUNNING, ONLY_BETA_UP, replicaDied(ALPHA_REPLICA));
 
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
         }
 
         @Test
         void waitsForFencingWhenServerIsLost() {
             var decision =
                     (Accepted<VmEvent, VmAction>)
-                            decide(RUNNING, new VmInput.ServerLost(ALPHA, I2, List.of()));
+                            decide(RUNNING, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
 
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.CheckIncarnation(ALPHA, I2));
+                    .containsExactly(new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
             assertThat(applyEvents(RUNNING, decision.events())).isInstanceOf(FailingOver.class);
         }
 
         @Test
         void ignoresLossOfAnotherIncarnation() {
-            assertThat(decide(RUNNING, new VmInput.ServerLost(ALPHA, I1, List.of())))
+            assertThat(decide(RUNNING, new VmInput.ServerLost(ALPHA, INCARNATION_1, List.of())))
                     .isInstanceOf(Ignored.class);
         }
 
@@ -277,26 +277,26 @@ class VmStateMachineTest {
         }
 
         @Test
-        void killsOnlyStaleReplicaWhenItIsDiscovered() {
-            assertThat(decide(RUNNING, new VmInput.ReplicaSeen(STALE_RUN_RIGHT)))
+        void killsStaleReplicaAndKeepsCurrentOne() {
+            assertThat(decide(RUNNING, new VmInput.ReplicaSeen(STALE_REPLICA_ID)))
                     .isEqualTo(
                             accepted(
                                     List.of(),
-                                    List.of(new VmAction.StopReplica(STALE_RUN_RIGHT, true))));
+                                    List.of(new VmAction.StopReplica(STALE_REPLICA_ID, true))));
         }
 
         @Test
         void releasesOnlyReservationsOnOtherServers() {
-            assertThat(decide(RUNNING, new VmInput.Reserved(BETA, I1, E6)))
-                    .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, E6))));
-            assertThat(decide(RUNNING, new VmInput.Reserved(ALPHA, I2, E7)))
+            assertThat(decide(RUNNING, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_6)))
+                    .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, EPOCH_6))));
+            assertThat(decide(RUNNING, new VmInput.Reserved(ALPHA, INCARNATION_2, EPOCH_7)))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
-        void keepsRenewingReservationInCaseStaleReleaseRemovedIt() {
+        void keepsRenewingMemoryReservation() {
             assertThat(VmPendingActions.pendingActions(RUNNING))
-                    .contains(new VmAction.Reserve(ALPHA, E7, MEMORY_MIB));
+                    .contains(new VmAction.Reserve(ALPHA, EPOCH_7, MEMORY_MIB));
         }
     }
 
@@ -310,27 +310,27 @@ class VmStateMachineTest {
                     List.of(
                             new VmInput.Tick(),
                             replicaDied(ALPHA_REPLICA),
-                            new VmInput.ServerLost(ALPHA, I2, List.of()),
-                            new VmInput.FenceProved(ALPHA, I1, PROOF),
-                            new VmInput.FenceProved(BETA, I2, PROOF))) {
+                            new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()),
+                            new VmInput.FenceProved(ALPHA, INCARNATION_1, LEASE_EXPIRY_PROOF),
+                            new VmInput.FenceProved(BETA, INCARNATION_2, LEASE_EXPIRY_PROOF))) {
                 assertThat(VmStateMachine.decide(failingOver, ONLY_BETA_UP, input))
                         .isInstanceOf(Ignored.class);
             }
 
-            var fenceProved = new VmInput.FenceProved(ALPHA, I2, PROOF);
+            var fenceProved = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
             var decision =
                     (Accepted<VmEvent, VmAction>)
                             VmStateMachine.decide(failingOver, ONLY_BETA_UP, fenceProved);
 
             assertThat(decision.events())
-                    .contains(new VmEvent.LossProved(AT, ALPHA_REPLICA, PROOF));
+                    .contains(new VmEvent.LossProved(NOW, ALPHA_REPLICA, LEASE_EXPIRY_PROOF));
             assertThat(decision.actions())
-                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
         }
 
         @Test
         void fencingProofAlsoCoversEarlierIncarnations() {
-            var decision = decide(failingOver, new VmInput.FenceProved(ALPHA, I3, PROOF));
+            var decision = decide(failingOver, new VmInput.FenceProved(ALPHA, INCARNATION_3, LEASE_EXPIRY_PROOF));
 
             assertThat(decision).isInstanceOf(Accepted.class);
         }
@@ -342,7 +342,7 @@ class VmStateMachineTest {
             var state = applyEvents(failingOver, stopDecision.events());
             var proofDecision =
                     (Accepted<VmEvent, VmAction>)
-                            decide(state, new VmInput.FenceProved(ALPHA, I2, PROOF));
+                            decide(state, new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF));
 
             assertThat(stopDecision.actions()).isEmpty();
             assertThat(applyEvents(state, proofDecision.events())).isInstanceOf(Stopped.class);
@@ -352,52 +352,52 @@ class VmStateMachineTest {
     @Nested
     class WhenBackingOff {
         private final VmState backingOff =
-                new BackingOff(enabledVm().withFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
+                new BackingOff(vmThatShouldRun().withConsecutiveFailures(2), ALPHA_REPLICA, Duration.ofSeconds(1));
 
         @Test
         void restartsWhenBackoffElapses() {
             var decision =
                     (Accepted<VmEvent, VmAction>)
-                            decide(backingOff, new VmInput.BackOffElapsed(E7));
+                            decide(backingOff, new VmInput.BackOffElapsed(EPOCH_7));
 
             assertThat(decision.actions())
                     .containsExactly(
                             new VmAction.StartReplica(
-                                    runRight(E8, ALPHA, I2), SPEC, DiskHistory.NONE));
+                                    replicaId(EPOCH_8, ALPHA, INCARNATION_2), SPEC, DiskHistory.NONE));
         }
 
         @Test
         void ignoresBackoffTimerOfEarlierEpoch() {
-            assertThat(decide(backingOff, new VmInput.BackOffElapsed(E6)))
+            assertThat(decide(backingOff, new VmInput.BackOffElapsed(EPOCH_6)))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
         void skipsBackoffWhenServerIsFenced() {
-            var fenceProved = new VmInput.FenceProved(ALPHA, I2, PROOF);
+            var fenceProved = new VmInput.FenceProved(ALPHA, INCARNATION_2, LEASE_EXPIRY_PROOF);
 
             assertThat(VmStateMachine.decide(backingOff, ONLY_BETA_UP, fenceProved))
                     .isEqualTo(
                             accepted(
-                                    List.of(new VmEvent.PlacementTried(AT, BETA, List.of())),
-                                    List.of(new VmAction.Reserve(BETA, E8, MEMORY_MIB))));
+                                    List.of(new VmEvent.PlacementTried(NOW, BETA, List.of())),
+                                    List.of(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB))));
             assertThat(VmPendingActions.pendingActions(backingOff))
-                    .contains(new VmAction.CheckIncarnation(ALPHA, I2));
+                    .contains(new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
         }
 
         @Test
         void triesAnotherServerAfterTooManyFailures() {
             var failedRepeatedly =
                     new BackingOff(
-                            enabledVm().withFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
+                            vmThatShouldRun().withConsecutiveFailures(4), ALPHA_REPLICA, Duration.ofSeconds(1));
             var decision =
                     (Accepted<VmEvent, VmAction>)
-                            decide(failedRepeatedly, new VmInput.BackOffElapsed(E7));
+                            decide(failedRepeatedly, new VmInput.BackOffElapsed(EPOCH_7));
 
             assertThat(decision.actions())
                     .containsExactly(
-                            new VmAction.Release(ALPHA, E7),
-                            new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                            new VmAction.Release(ALPHA, EPOCH_7),
+                            new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
         }
     }
 
@@ -408,8 +408,8 @@ class VmStateMachineTest {
             assertThat(
                             decide(
                                     new Stopped(vm(DesiredState.STOPPED)),
-                                    new VmInput.Reserved(BETA, I1, E7)))
-                    .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, E7))));
+                                    new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_7)))
+                    .isEqualTo(accepted(List.of(), List.of(new VmAction.Release(BETA, EPOCH_7))));
         }
 
         @Test
@@ -425,9 +425,9 @@ class VmStateMachineTest {
                             accepted(
                                     List.of(
                                             new VmEvent.ReplicaEnded(
-                                                    AT, ALPHA_REPLICA, "as requested", false),
-                                            new VmEvent.VmStopped(AT)),
-                                    List.of(new VmAction.Release(ALPHA, E7))));
+                                                    NOW, ALPHA_REPLICA, "as requested", false),
+                                            new VmEvent.VmStopped(NOW)),
+                                    List.of(new VmAction.Release(ALPHA, EPOCH_7))));
         }
 
         @Test
@@ -441,15 +441,15 @@ class VmStateMachineTest {
 
     @Test
     void vmWithoutEligibleServerRetriesPlacement() {
-        Present waiting = new Waiting(enabledVm(), List.of());
+        Present waiting = new Waiting(vmThatShouldRun(), List.of());
 
-        assertThat(VmStateMachine.decide(waiting, NO_SERVERS, new VmInput.BackOffElapsed(E7)))
+        assertThat(VmStateMachine.decide(waiting, NO_SERVERS, new VmInput.BackOffElapsed(EPOCH_7)))
                 .isInstanceOf(Ignored.class);
         assertThat(VmPendingActions.pendingActions(waiting))
                 .containsExactly(
-                        new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(2), E7),
-                        new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, E7));
-        assertThat(VmStateMachine.decide(waiting, BOTH_UP, new VmInput.Tick()))
+                        new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(2), EPOCH_7),
+                        new VmAction.SchedulePriorityTimeout(VmPriority.YIELD_TIMEOUT, EPOCH_7));
+        assertThat(VmStateMachine.decide(waiting, BOTH_SERVERS_UP, new VmInput.Tick()))
                 .isInstanceOf(Accepted.class);
     }
 }

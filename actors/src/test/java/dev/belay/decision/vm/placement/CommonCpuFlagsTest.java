@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class CommonCpuFlagsTest {
     private static final VmSpec VM =
             VmSpec.of(new VmName("web"), 64)
-                    .withHardware(Hardware.LEGACY.withCpu(Optional.of("x86-64-v2")));
+                    .withHardware(Hardware.UNSPECIFIED.withCpu(Optional.of("x86-64-v2")));
     private static final Optional<QemuInfo> NEW_INTEL =
             server("GenuineIntel", "pcid ssbd md-clear ibpb rdrand");
     private static final Optional<QemuInfo> OLD_INTEL =
@@ -36,13 +36,13 @@ class CommonCpuFlagsTest {
     }
 
     @Test
-    void windowsVmGetsOnlyHyperVFlagsAndWarningWhenAnyCpuIsUnknown() {
+    void warnsAndSelectsOnlyHyperVFlagsIfAnyServerCpuIsUnknown() {
         var windowsVm = VM.withGuestOs(GuestOs.WINDOWS);
         var servers = List.of(NEW_INTEL, Optional.<QemuInfo>empty());
 
         assertThat(new CommonCpuFlags(windowsVm, servers).automaticFlags())
                 .containsExactly("hv-ipi", "hv-stimer");
-        assertThat(new CommonCpuFlags(windowsVm, servers).warning()).isPresent();
+        assertThat(new CommonCpuFlags(windowsVm, servers).missingMitigationsWarning()).isPresent();
         assertThat(
                         new CommonCpuFlags(windowsVm.atLevel(ProtectionLevel.SYSTEM), servers)
                                 .automaticFlags())
@@ -51,7 +51,7 @@ class CommonCpuFlagsTest {
 
     @Test
     void restoreDropsFlagsThatNoServerSupports() {
-        var backupSpec = VM.withHardware(VM.hardware().withFlags(List.of("md-clear", "ssbd")));
+        var backupSpec = VM.withHardware(VM.hardware().withCpuFlagsAndDependencies(List.of("md-clear", "ssbd")));
 
         assertThat(new CommonCpuFlags(backupSpec, List.of(AMD)).restorableFlags())
                 .containsExactly("ssbd");

@@ -68,13 +68,13 @@ class DeviceIdentityTest {
                 .collect(Collectors.toMap(Slots.Device::id, device -> device.slotIn(spec)));
     }
 
-    private static String warnings(VmSpec current, VmSpec requested) {
+    private static String warningsForChange(VmSpec current, VmSpec requested) {
         return String.join(
                 " ", DeviceIdentity.warnings(requested, applyChange(current, requested), current));
     }
 
     @Test
-    void newVmKeepsLegacyLayoutWithoutStoringSlotsOrBootOrder() {
+    void newVmUsesDefaultLayoutWithoutStoringSlotsOrBootOrder() {
         var vm = applyChange(NO_DEVICES, specWith("sata0", "data", "cd0", "br0", "br0"));
 
         assertThat(slots(vm))
@@ -84,23 +84,23 @@ class DeviceIdentityTest {
     }
 
     @Test
-    void reattachedBootDiskRegainsSlotAndBoots() {
+    void reattachedBootDiskRegainsSlotAndBootOrder() {
         var vm = specWith("root", "data");
         var reattached = applyChange(applyChange(vm, specWith("data")), specWith("data", "root"));
 
-        assertThat(warnings(vm, specWith("data"))).contains("'root' is detached");
+        assertThat(warningsForChange(vm, specWith("data"))).contains("'root' is detached");
         assertThat(slots(reattached)).isEqualTo(slots(vm));
-        assertThat(BootOrder.diskName(reattached)).contains("root");
+        assertThat(BootOrder.bootDiskName(reattached)).contains("root");
     }
 
     @Test
     void bootDiskChangesOnlyWhenDisksAreReplacedOrReordered() {
         var vm = specWith("root", "data");
 
-        assertThat(warnings(vm, specWith("root", "data", "new"))).isEmpty();
-        assertThat(warnings(vm, specWith("new", "root", "data"))).contains("still 'root'");
-        assertThat(warnings(vm, specWith("new", "data"))).contains("now 'new'");
-        assertThat(warnings(vm, specWith("data", "root"))).contains("now 'data'");
+        assertThat(warningsForChange(vm, specWith("root", "data", "new"))).isEmpty();
+        assertThat(warningsForChange(vm, specWith("new", "root", "data"))).contains("still 'root'");
+        assertThat(warningsForChange(vm, specWith("new", "data"))).contains("now 'new'");
+        assertThat(warningsForChange(vm, specWith("data", "root"))).contains("now 'data'");
     }
 
     @Test
@@ -119,13 +119,13 @@ class DeviceIdentityTest {
     }
 
     @Test
-    void keepsMacOnBridgeChangeAndWarnsAboutAmbiguousNicRemoval() {
+    void bridgeChangeKeepsMacAndAmbiguousNicRemovalGivesWarning() {
         var vm = applyChange(NO_DEVICES, specWith("br0", "br0"));
 
         assertThat(applyChange(vm, specWith("br1", "br0")).nics())
                 .map(NicSpec::mac)
                 .containsExactly("mac0", "mac1");
-        assertThat(warnings(vm, specWith("br0"))).contains("mac1 was removed");
+        assertThat(warningsForChange(vm, specWith("br0"))).contains("mac1 was removed");
     }
 
     @Test
@@ -139,7 +139,7 @@ class DeviceIdentityTest {
                         current.withDisks(backupSpec.disks()), current, backupSpec);
 
         assertThat(slots(reverted)).isEqualTo(slots(backupSpec));
-        assertThat(BootOrder.diskName(reverted)).contains("sata0");
+        assertThat(BootOrder.bootDiskName(reverted)).contains("sata0");
     }
 
     @Test
@@ -164,7 +164,7 @@ class DeviceIdentityTest {
             var withoutDevice = removed ? next : vm;
             assertThat(slots(withDevice)).containsAllEntriesOf(slots(withoutDevice));
             assertThat(withoutDevice.nics()).isSubsetOf(withDevice.nics());
-            assertThat(BootOrder.diskName(next)).contains("root");
+            assertThat(BootOrder.bootDiskName(next)).contains("root");
             assertThat(applyChange(next, requested)).isEqualTo(next);
             assertThat(applyChange(next, next)).isEqualTo(next);
             vm = next;

@@ -2,22 +2,22 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA;
 import static dev.belay.decision.Samples.EVACUATING_ALPHA_WITH_RESTART;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.SPEC;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
 import static dev.belay.decision.Samples.serverInMaintenance;
@@ -77,7 +77,7 @@ import org.junit.jupiter.api.Test;
 class EvacuationPolicyTest {
     private static final Lockstep LOCKSTEP =
             new Lockstep(
-                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
     private static final VmInput TICK = new VmInput.Tick();
@@ -86,8 +86,8 @@ class EvacuationPolicyTest {
     private static final VmInput CHECKPOINT_COMPLETED =
             new VmInput.HandOver(ALPHA_REPLICA, BETA_REPLICA, false);
 
-    private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, I2, false);
-    private static final ServerView BETA_IN_MAINTENANCE = serverInMaintenance(BETA, I1, false);
+    private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, INCARNATION_2, false);
+    private static final ServerView BETA_IN_MAINTENANCE = serverInMaintenance(BETA, INCARNATION_1, false);
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
@@ -114,7 +114,7 @@ class EvacuationPolicyTest {
         var server =
                 new ServerState.Live(
                         new ServerState.Server(
-                                ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
+                                ALPHA, INCARNATION_2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
                         Map.of(),
                         FailureHistory.NONE,
                         Optional.empty(),
@@ -149,13 +149,13 @@ class EvacuationPolicyTest {
 
         @Test
         void cancelsSwitchoverWhenServerIsReactivated() {
-            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_UP, CHECKPOINT_COMPLETED))
+            assertThat(VmStateMachine.decide(LOCKSTEP, BOTH_SERVERS_UP, CHECKPOINT_COMPLETED))
                     .isInstanceOf(Ignored.class);
         }
 
         @Test
-        void dropsSecondaryOnEvacuatedServerEvenWithoutReplacement() {
-            var context = context(upServer(ALPHA, I2, 4096), BETA_IN_MAINTENANCE);
+        void dropsSecondaryOnServerInMaintenanceEvenWithoutReplacement() {
+            var context = context(upServer(ALPHA, INCARNATION_2, 4096), BETA_IN_MAINTENANCE);
             var solo = stateAfter(LOCKSTEP, context, TICK);
             assertThat(solo)
                     .isInstanceOfSatisfying(
@@ -171,7 +171,7 @@ class EvacuationPolicyTest {
                     .contains("beta: it is in maintenance", "belay server activate beta");
             assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of((Present) unpaired)))
                     .containsExactly(WEB);
-            assertThat(stateAfter(afterSecondaryTerminates(unpaired, context), BOTH_UP, TICK))
+            assertThat(stateAfter(afterSecondaryTerminates(unpaired, context), BOTH_SERVERS_UP, TICK))
                     .as("after beta is reactivated")
                     .isInstanceOf(Pairing.class);
         }
@@ -186,8 +186,8 @@ class EvacuationPolicyTest {
             var context =
                     context(
                             ALPHA_IN_MAINTENANCE,
-                            upServer(BETA, I1, 4096),
-                            upServer(GAMMA, I1, 4096));
+                            upServer(BETA, INCARNATION_1, 4096),
+                            upServer(GAMMA, INCARNATION_1, 4096));
             var solo = stateAfter(LOCKSTEP, context, CHECKPOINT_COMPLETED);
 
             assertThat(
@@ -213,7 +213,7 @@ class EvacuationPolicyTest {
         @Test
         void pairsWithThirdServerWhenBothServersAreEvacuated() {
             var context =
-                    context(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
+                    context(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, INCARNATION_1, 4096));
             assertThat(evacuationStatus(LOCKSTEP, context).inProgress()).isTrue();
 
             var solo = stateAfter(LOCKSTEP, context, TICK);
@@ -234,10 +234,10 @@ class EvacuationPolicyTest {
         @Test
         void keepsBothReplicasWhenMemoryOfThirdServerIsClaimed() {
             var servers =
-                    List.of(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, I1, 4096));
+                    List.of(ALPHA_IN_MAINTENANCE, BETA_IN_MAINTENANCE, upServer(GAMMA, INCARNATION_1, 4096));
             var context =
                     new VmDecisionContext(
-                            AT,
+                            NOW,
                             "witness",
                             new ClusterView(
                                     servers,
@@ -255,7 +255,7 @@ class EvacuationPolicyTest {
                             ALPHA_IN_MAINTENANCE,
                             new ServerView(
                                     BETA,
-                                    I1,
+                                    INCARNATION_1,
                                     true,
                                     false,
                                     false,
@@ -277,19 +277,19 @@ class EvacuationPolicyTest {
 
         /** A switchover to the new secondary then moves the VM without downtime. */
         @Test
-        void createsSecondaryWhenItsServerIsEvacuated() {
+        void createsSecondaryWhenPrimaryServerIsEvacuated() {
             assertThat(stateAfter(UNPAIRED, EVACUATING_ALPHA, TICK)).isInstanceOf(Pairing.class);
             assertThat(evacuationStatus(UNPAIRED, EVACUATING_ALPHA).inProgress()).isTrue();
         }
 
         @Test
         void reportsBlockedWhenNoServerHasCapacity() {
-            var context = context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB));
+            var context = context(ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB));
             assertThat(stateAfter(UNPAIRED, context, TICK))
                     .as("the VM still reserves beta for a disk mirror")
                     .isInstanceOf(Pairing.class);
             var mirrored =
-                    lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);
             var blocked = stateAfter(new Running(mirrored, ALPHA_REPLICA), context, TICK);
 
             assertThat(blocked).isInstanceOf(Running.class);
@@ -300,10 +300,10 @@ class EvacuationPolicyTest {
         }
 
         @Test
-        void reportsBlockedWhileOnlyDiskMirrorIsSyncing() {
+        void reportsBlockedWhileSyncingMirrorInsteadOfSecondary() {
             var syncing =
                     new Syncing(
-                            lockstepVm().with(E8),
+                            lockstepVm().withGrantedEpoch(EPOCH_8),
                             ALPHA_REPLICA,
                             BETA_REPLICA,
                             SyncStage.MIRROR,
@@ -311,7 +311,7 @@ class EvacuationPolicyTest {
             assertThat(
                             evacuationStatus(
                                     syncing,
-                                    context(ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB))))
+                                    context(ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB))))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("requires a secondary"));
         }
@@ -322,14 +322,14 @@ class EvacuationPolicyTest {
          */
         @Test
         void reportsBlockedWhenNewSecondaryIsLost() {
-            var context = context(ALPHA_IN_MAINTENANCE, Samples.downServer(BETA, I1));
+            var context = context(ALPHA_IN_MAINTENANCE, Samples.downServer(BETA, INCARNATION_1));
             var refusals =
                     List.of(new PlacementRefusal(BETA, "fenced and has not rejoined", false));
             var peerLost =
                     new Running(
                             lockstepVm()
                                     .withTerminatingReplica(BETA_REPLICA)
-                                    .withSecondarySearch(1, refusals),
+                                    .withPairingAttempts(1, refusals),
                             ALPHA_REPLICA);
             assertThat(evacuationStatus(peerLost, context))
                     .matches(status -> !status.inProgress())
@@ -339,7 +339,7 @@ class EvacuationPolicyTest {
             assertThat(
                             evacuationStatus(
                                     new Running(
-                                            lockstepVm().withSecondarySearch(1, diskFull),
+                                            lockstepVm().withPairingAttempts(1, diskFull),
                                             ALPHA_REPLICA),
                                     EVACUATING_ALPHA))
                     .as("beta is retried after a backoff")
@@ -348,7 +348,7 @@ class EvacuationPolicyTest {
                     new Running(
                             lockstepVm()
                                     .withTerminatingReplica(BETA_REPLICA)
-                                    .withSecondarySearch(1, refusals),
+                                    .withPairingAttempts(1, refusals),
                             ALPHA_REPLICA);
             assertThat(evacuationStatus(terminating, EVACUATING_ALPHA))
                     .as("the previous replica on beta is terminating")
@@ -356,15 +356,15 @@ class EvacuationPolicyTest {
         }
 
         @Test
-        void abortsSyncToEvacuatedServer() {
+        void abortsSyncToServerInMaintenance() {
             var syncing =
                     new Syncing(
-                            lockstepVm().with(E8),
+                            lockstepVm().withGrantedEpoch(EPOCH_8),
                             ALPHA_REPLICA,
                             BETA_REPLICA,
                             SyncStage.DISKS,
                             40);
-            var context = context(upServer(ALPHA, I2, 4096), BETA_IN_MAINTENANCE);
+            var context = context(upServer(ALPHA, INCARNATION_2, 4096), BETA_IN_MAINTENANCE);
 
             assertThat(stateAfter(syncing, context, TICK)).isInstanceOf(GoingSolo.class);
             assertThat(stateAfter(syncing, EVACUATING_ALPHA, TICK))
@@ -377,41 +377,41 @@ class EvacuationPolicyTest {
             for (var otherReason : List.of("excluded by placement.only", "no image")) {
                 var refusals = List.of(new PlacementRefusal(BETA, otherReason, true));
                 var state =
-                        new Running(lockstepVm().withSecondarySearch(1, refusals), ALPHA_REPLICA);
+                        new Running(lockstepVm().withPairingAttempts(1, refusals), ALPHA_REPLICA);
                 assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state)))
                         .as(otherReason)
                         .isEmpty();
             }
             for (var maintenanceReason :
                     List.of(
-                            EvacuationPolicy.departureReason(BETA),
+                            EvacuationPolicy.maintenanceReason(BETA),
                             "server beta is in maintenance",
                             "it is in maintenance and gets no VMs until you say so: belay server activate beta")) {
                 var refusals = List.of(new PlacementRefusal(BETA, maintenanceReason, true));
                 var state =
-                        new Running(lockstepVm().withSecondarySearch(1, refusals), ALPHA_REPLICA);
+                        new Running(lockstepVm().withPairingAttempts(1, refusals), ALPHA_REPLICA);
                 assertThat(VmEvacuationStatus.unprotectedVms(BETA, List.of(state)))
                         .containsExactly(WEB);
             }
         }
 
         @Test
-        void releasesReservationOnEvacuatedServer() {
+        void releasesReservationOnServerInMaintenance() {
             var pairing = new Pairing(lockstepVm(), ALPHA_REPLICA, BETA, List.of());
-            var context = context(upServer(ALPHA, I2, 4096), BETA_IN_MAINTENANCE);
+            var context = context(upServer(ALPHA, INCARNATION_2, 4096), BETA_IN_MAINTENANCE);
 
             assertThat(stateAfter(pairing, context, TICK)).isInstanceOf(Running.class);
-            assertThat(actions(pairing, context, TICK)).contains(new VmAction.Release(BETA, E8));
+            assertThat(actions(pairing, context, TICK)).contains(new VmAction.Release(BETA, EPOCH_8));
         }
     }
 
     /** Covers a diskless VM without lockstep, which can migrate live to any server. */
     @Nested
     class MigratableVm {
-        private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+        private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
         private static final Syncing MIGRATING =
                 new Syncing(
-                        enabledVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
+                        vmThatShouldRun().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
         private static final VmInput TRANSFER_CONFIRMED =
                 new VmInput.SyncConfirmed(ALPHA_REPLICA, BETA_REPLICA);
 
@@ -421,13 +421,13 @@ class EvacuationPolicyTest {
                     .matches(VmEvacuationStatus::inProgress);
             var reserving = stateAfter(RUNNING, EVACUATING_ALPHA, TICK);
             assertThat(actions(RUNNING, EVACUATING_ALPHA, TICK))
-                    .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                    .containsExactly(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
             assertThat(VmPendingActions.pendingActions(reserving))
-                    .contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                    .contains(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
             assertThat(VmExplanation.of(reserving, EVACUATING_ALPHA.view()))
                     .contains("Reserving memory on server beta");
 
-            var reserved = new VmInput.Reserved(BETA, I1, E8);
+            var reserved = new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8);
             assertThat(actions(reserving, EVACUATING_ALPHA, reserved))
                     .containsExactly(
                             new VmAction.PrepareSecondary(
@@ -438,7 +438,7 @@ class EvacuationPolicyTest {
                                     DiskHistory.NONE));
             var syncing = (Syncing) stateAfter(reserving, EVACUATING_ALPHA, reserved);
             assertThat(VmPendingActions.pendingActions(syncing))
-                    .contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                    .contains(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
             assertThat(
                             actions(
                                     syncing,
@@ -448,7 +448,7 @@ class EvacuationPolicyTest {
                     .as("short timeout while the guest is paused")
                     .containsExactly(
                             new VmAction.AwaitSync(BETA_REPLICA, ALPHA_REPLICA),
-                            new VmAction.ScheduleSyncTimeout(Duration.ofSeconds(10), E8));
+                            new VmAction.ScheduleSyncTimeout(Duration.ofSeconds(10), EPOCH_8));
 
             assertThat(actions(syncing, EVACUATING_ALPHA, TRANSFER_CONFIRMED))
                     .containsExactly(
@@ -464,8 +464,8 @@ class EvacuationPolicyTest {
                     .isInstanceOfSatisfying(
                             Running.class,
                             s -> {
-                                assertThat(s.runRight()).isEqualTo(BETA_REPLICA);
-                                assertThat(s.vm().reports())
+                                assertThat(s.replicaId()).isEqualTo(BETA_REPLICA);
+                                assertThat(s.vm().failoverReports())
                                         .singleElement()
                                         .matches(report ->
                                                 report.cause().contains("alpha is in maintenance"));
@@ -476,7 +476,7 @@ class EvacuationPolicyTest {
         @Test
         void resumesOnSourceWhenTargetIsUnreachableAfterTransfer() {
             var targetUnreachable =
-                    context(ALPHA_IN_MAINTENANCE, Samples.unreachableServer(BETA, I1, false));
+                    context(ALPHA_IN_MAINTENANCE, Samples.unreachableServer(BETA, INCARNATION_1, false));
             assertThat(actions(MIGRATING, targetUnreachable, TRANSFER_CONFIRMED))
                     .containsExactly(
                             new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA),
@@ -485,9 +485,9 @@ class EvacuationPolicyTest {
 
         @Test
         void cancelsMigrationWhenServerIsReactivated() {
-            assertThat(actions(MIGRATING, BOTH_UP, TICK))
+            assertThat(actions(MIGRATING, BOTH_SERVERS_UP, TICK))
                     .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
-            assertThat(VmStateMachine.decide(MIGRATING, BOTH_UP, TICK).toString())
+            assertThat(VmStateMachine.decide(MIGRATING, BOTH_SERVERS_UP, TICK).toString())
                     .contains("alpha is back in service");
             assertThat(stateAfter(MIGRATING, EVACUATING_ALPHA, TICK)).isEqualTo(MIGRATING);
         }
@@ -497,16 +497,16 @@ class EvacuationPolicyTest {
             var syncFailed =
                     new VmInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "its disk is full");
             assertThat(actions(MIGRATING, EVACUATING_ALPHA, syncFailed))
-                    .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), E8));
+                    .contains(new VmAction.ScheduleBackOffEnd(Duration.ofSeconds(1), EPOCH_8));
             var refusals = List.of(new PlacementRefusal(BETA, "its disk is full", true));
             var failedRepeatedly =
                     new Running(
-                            enabledVm().with(E8).withSecondarySearch(50, refusals), ALPHA_REPLICA);
+                            vmThatShouldRun().withGrantedEpoch(EPOCH_8).withPairingAttempts(50, refusals), ALPHA_REPLICA);
             assertThat(
                             stateAfter(
                                     failedRepeatedly,
                                     EVACUATING_ALPHA,
-                                    new VmInput.BackOffElapsed(E8)))
+                                    new VmInput.BackOffElapsed(EPOCH_8)))
                     .isInstanceOf(Pairing.class);
             assertThat(evacuationStatus(failedRepeatedly, EVACUATING_ALPHA))
                     .matches(status -> !status.inProgress())
@@ -514,7 +514,7 @@ class EvacuationPolicyTest {
                     .matches(status -> status.reason().contains("--restart-vms"));
             var failedOnce =
                     new Running(
-                            enabledVm().with(E8).withSecondarySearch(1, refusals), ALPHA_REPLICA);
+                            vmThatShouldRun().withGrantedEpoch(EPOCH_8).withPairingAttempts(1, refusals), ALPHA_REPLICA);
             assertThat(evacuationStatus(failedOnce, EVACUATING_ALPHA))
                     .matches(VmEvacuationStatus::inProgress);
             assertThat(stateAfter(failedRepeatedly, EVACUATING_ALPHA_WITH_RESTART, TICK))
@@ -526,10 +526,10 @@ class EvacuationPolicyTest {
         void clearsRefusalsWhenEvacuationEnds() {
             var refusals = List.of(new PlacementRefusal(BETA, "its disk is full", true));
             var failedRepeatedly =
-                    new Running(enabledVm().withSecondarySearch(5, refusals), ALPHA_REPLICA);
-            assertThat(stateAfter(failedRepeatedly, BOTH_UP, TICK))
-                    .isEqualTo(new Running(enabledVm(), ALPHA_REPLICA));
-            assertThat(VmStateMachine.decide(RUNNING, BOTH_UP, TICK)).isInstanceOf(Ignored.class);
+                    new Running(vmThatShouldRun().withPairingAttempts(5, refusals), ALPHA_REPLICA);
+            assertThat(stateAfter(failedRepeatedly, BOTH_SERVERS_UP, TICK))
+                    .isEqualTo(new Running(vmThatShouldRun(), ALPHA_REPLICA));
+            assertThat(VmStateMachine.decide(RUNNING, BOTH_SERVERS_UP, TICK)).isInstanceOf(Ignored.class);
         }
     }
 
@@ -539,17 +539,17 @@ class EvacuationPolicyTest {
     @Nested
     class NonMigratableVm {
         private static final ServerView INCOMPATIBLE_BETA =
-                upServer(BETA, I1, 4096, Samples.OTHER_QEMU);
+                upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU);
         private static final VmDecisionContext RESTART_FORBIDDEN =
                 context(ALPHA_IN_MAINTENANCE, INCOMPATIBLE_BETA);
         private static final VmDecisionContext RESTART_ALLOWED =
-                context(serverInMaintenance(ALPHA, I2, true), INCOMPATIBLE_BETA);
-        private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+                context(serverInMaintenance(ALPHA, INCARNATION_2, true), INCOMPATIBLE_BETA);
+        private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
 
         @Test
         void keepsRunningAndIsReportedAsBlocked() {
             var running = (Running) stateAfter(RUNNING, RESTART_FORBIDDEN, TICK);
-            assertThat(running.runRight()).isEqualTo(ALPHA_REPLICA);
+            assertThat(running.replicaId()).isEqualTo(ALPHA_REPLICA);
             assertThat(stateAfter(running, RESTART_FORBIDDEN, TICK)).isEqualTo(running);
             assertThat(evacuationStatus(running, RESTART_FORBIDDEN))
                     .matches(status -> !status.inProgress())
@@ -578,7 +578,7 @@ class EvacuationPolicyTest {
                             Placing.class,
                             p -> {
                                 assertThat(p.candidate()).isEqualTo(BETA);
-                                assertThat(p.vm().failures())
+                                assertThat(p.vm().consecutiveFailures())
                                         .as("the restart does not count as a failure")
                                         .isZero();
                             });
@@ -598,7 +598,7 @@ class EvacuationPolicyTest {
                     .matches(VmEvacuationStatus::inProgress)
                     .matches(status -> status.reason().contains("reserving memory on server beta"));
 
-            var starting = stateAfter(placing, RESTART_ALLOWED, new VmInput.Reserved(BETA, I1, E8));
+            var starting = stateAfter(placing, RESTART_ALLOWED, new VmInput.Reserved(BETA, INCARNATION_1, EPOCH_8));
             assertThat(evacuationStatus((Present) starting, RESTART_ALLOWED))
                     .matches(VmEvacuationStatus::inProgress)
                     .matches(status -> status.reason().contains("starting on server beta"));
@@ -626,15 +626,15 @@ class EvacuationPolicyTest {
         void reportsBlockedAfterRepeatedStartFailures() {
             var vm = Samples.vmInFailover();
             var fewFailures =
-                    new BackingOff(vm.withFailures(3), BETA_REPLICA, Duration.ofSeconds(2));
+                    new BackingOff(vm.withConsecutiveFailures(3), BETA_REPLICA, Duration.ofSeconds(2));
             var manyFailures =
-                    new BackingOff(vm.withFailures(4), BETA_REPLICA, Duration.ofSeconds(4));
+                    new BackingOff(vm.withConsecutiveFailures(4), BETA_REPLICA, Duration.ofSeconds(4));
 
             assertThat(evacuationStatus(fewFailures, RESTART_ALLOWED).inProgress()).isTrue();
             assertThat(evacuationStatus(manyFailures, RESTART_ALLOWED))
                     .matches(status -> !status.inProgress())
                     .matches(status -> status.reason().contains("Failed 4 times"));
-            assertThat(evacuationStatuses(new Waiting(enabledVm(), List.of()), RESTART_ALLOWED))
+            assertThat(evacuationStatuses(new Waiting(vmThatShouldRun(), List.of()), RESTART_ALLOWED))
                     .as("a VM that never ran on alpha")
                     .isEmpty();
         }
@@ -643,7 +643,7 @@ class EvacuationPolicyTest {
         void keepsRunningWhenOtherVmsClaimTheCapacity() {
             var capacityClaimed =
                     new VmDecisionContext(
-                            AT,
+                            NOW,
                             "witness",
                             new ClusterView(
                                     RESTART_ALLOWED.view().servers(),
@@ -658,7 +658,7 @@ class EvacuationPolicyTest {
         void keepsRunningWhileFailoverIsDisarmed() {
             var disarmed =
                     new VmDecisionContext(
-                            AT,
+                            NOW,
                             "witness",
                             new ClusterView(
                                     RESTART_ALLOWED.view().servers(),
@@ -674,8 +674,8 @@ class EvacuationPolicyTest {
             var stopping = stateAfter(RUNNING, RESTART_ALLOWED, TICK);
             var noTarget =
                     context(
-                            serverInMaintenance(ALPHA, I2, true),
-                            upServer(BETA, I1, MEMORY_MIB - 1));
+                            serverInMaintenance(ALPHA, INCARNATION_2, true),
+                            upServer(BETA, INCARNATION_1, MEMORY_MIB - 1));
 
             assertThat(
                             stateAfter(
@@ -684,7 +684,7 @@ class EvacuationPolicyTest {
                                     new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "")))
                     .isInstanceOfSatisfying(
                             Starting.class,
-                            starting -> assertThat(starting.runRight().server()).isEqualTo(ALPHA));
+                            starting -> assertThat(starting.replicaId().server()).isEqualTo(ALPHA));
         }
 
         @Test
@@ -699,8 +699,8 @@ class EvacuationPolicyTest {
         }
 
         @Test
-        void waitingVmIsNotPlacedOnEvacuatedServer() {
-            var waiting = new Waiting(enabledVm(), List.of());
+        void waitingVmIsNotPlacedOnServerInMaintenance() {
+            var waiting = new Waiting(vmThatShouldRun(), List.of());
             var context = context(ALPHA_IN_MAINTENANCE);
 
             var state = stateAfter(waiting, context, TICK);
@@ -717,14 +717,14 @@ class EvacuationPolicyTest {
                                             specWithDisk(DiskKind.MIRRORED),
                                             dev.belay.model.DesiredState.RUNNING,
                                             Epoch.NONE)
-                                    .with(Samples.E7)
+                                    .withGrantedEpoch(Samples.EPOCH_7)
                                     .withUpToDateDisksOn(ALPHA),
                             ALPHA_REPLICA);
             assertThat(evacuationStatus(mirrored, Samples.EVACUATING_ALPHA).inProgress()).isTrue();
             var noTarget =
                     context(
-                            serverInMaintenance(ALPHA, I2, true),
-                            serverInMaintenance(BETA, I1, false));
+                            serverInMaintenance(ALPHA, INCARNATION_2, true),
+                            serverInMaintenance(BETA, INCARNATION_1, false));
             var unpaired = (Running) stateAfter(mirrored, noTarget, TICK);
             assertThat(evacuationStatus(unpaired, noTarget).reason())
                     .contains("Stop the VM", "make another server available");
@@ -735,7 +735,7 @@ class EvacuationPolicyTest {
                                             specWithDisk(DiskKind.LOCAL),
                                             dev.belay.model.DesiredState.RUNNING,
                                             Epoch.NONE)
-                                    .with(Samples.E7),
+                                    .withGrantedEpoch(Samples.EPOCH_7),
                             ALPHA_REPLICA);
             assertThat(stateAfter(withLocalDisk, RESTART_ALLOWED, TICK)).isEqualTo(withLocalDisk);
             assertThat(evacuationStatus(withLocalDisk, RESTART_ALLOWED).reason())

@@ -2,19 +2,19 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.memoryClaim;
-import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -46,11 +46,11 @@ import org.junit.jupiter.api.Test;
  * a target exists. A {@link MemoryClaim} is memory that a VM needs but has not reserved yet.
  */
 class EvacuationTargetTest {
-    private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
-    private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, I2, true);
+    private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
+    private static final ServerView ALPHA_IN_MAINTENANCE = serverInMaintenance(ALPHA, INCARNATION_2, true);
     private static final VmInput TICK = new VmInput.Tick();
 
-    private static List<VmAction> actions(VmState state, VmDecisionContext context, VmInput input) {
+    private static List<VmAction> decideActions(VmState state, VmDecisionContext context, VmInput input) {
         return VmStateMachine.decide(state, context, input)
                         instanceof Accepted<VmEvent, VmAction> accepted
                 ? accepted.actions()
@@ -59,29 +59,29 @@ class EvacuationTargetTest {
 
     private static VmDecisionContext contextWithClaim(MemoryClaim claim, ServerView... servers) {
         return new VmDecisionContext(
-                AT, "witness", new ClusterView(List.of(servers), Optional.empty(), List.of(claim)));
+                NOW, "witness", new ClusterView(List.of(servers), Optional.empty(), List.of(claim)));
     }
 
     private static VmEvacuationStatus evacuationStatus(Running state, ServerView... servers) {
         return VmEvacuationStatus.of(
                         ServerStateMachineTest.FENCED,
-                        new ServerState.Maintenance(AT, true),
+                        new ServerState.Maintenance(NOW, true),
                         List.of(state),
                         context(servers).view())
                 .getFirst();
     }
 
     @Test
-    void ignoresClaimsThatTargetCannotSatisfy() {
+    void ignoresClaimsOfVmsThatCannotRunOnTarget() {
         for (var claim :
                 List.of(memoryClaim("refused", 10, 4096, BETA), memoryClaim("too-big", 10, 4097))) {
             assertThat(
-                            actions(
+                            decideActions(
                                     RUNNING,
                                     contextWithClaim(
                                             claim,
                                             ALPHA_IN_MAINTENANCE,
-                                            upServer(BETA, I1, 4096, Samples.OTHER_QEMU)),
+                                            upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU)),
                                     TICK))
                     .as("%s", claim)
                     .containsExactly(new VmAction.StopReplica(ALPHA_REPLICA, false));
@@ -90,34 +90,34 @@ class EvacuationTargetTest {
 
     @Test
     void ignoresOwnMemoryClaim() {
-        var stopping = new Stopping(enabledVm(), ALPHA_REPLICA, false, true);
+        var stopping = new Stopping(vmThatShouldRun(), ALPHA_REPLICA, false, true);
         var ownClaim = VmPriority.memoryClaim(stopping, Optional.empty()).orElseThrow();
         var context =
-                contextWithClaim(ownClaim, ALPHA_IN_MAINTENANCE, upServer(BETA, I1, MEMORY_MIB));
+                contextWithClaim(ownClaim, ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB));
 
         assertThat(
-                        actions(
+                        decideActions(
                                 stopping,
                                 context,
                                 new VmInput.ReplicaGone(ALPHA_REPLICA, Cause.STOPPED, "")))
-                .contains(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                .contains(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
     }
 
     @Test
     void acceptsThirdServerWithCapacityForSecondaryAndAllClaims() {
         var pair =
                 new Lockstep(
-                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                        lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                         ALPHA_REPLICA,
                         BETA_REPLICA);
         var context =
                 contextWithClaim(
                         memoryClaim("db", 0, 4096 - 2 * MEMORY_MIB),
                         ALPHA_IN_MAINTENANCE,
-                        serverInMaintenance(BETA, I1, false),
-                        upServer(GAMMA, I1, 4096));
+                        serverInMaintenance(BETA, INCARNATION_1, false),
+                        upServer(GAMMA, INCARNATION_1, 4096));
 
-        assertThat(actions(pair, context, TICK))
+        assertThat(decideActions(pair, context, TICK))
                 .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
     }
 
@@ -125,15 +125,15 @@ class EvacuationTargetTest {
     void rejectsTargetWithoutDiskCopy() {
         var mirrored =
                 new Running(
-                        mirroredVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                        vmWithMirroredDisk().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
                         ALPHA_REPLICA);
         var context =
                 context(
                         ALPHA_IN_MAINTENANCE,
-                        upServer(BETA, I1, MEMORY_MIB - 1),
-                        upServer(GAMMA, I1, 8192, Samples.OTHER_QEMU));
+                        upServer(BETA, INCARNATION_1, MEMORY_MIB - 1),
+                        upServer(GAMMA, INCARNATION_1, 8192, Samples.OLDER_QEMU));
 
-        assertThat(actions(mirrored, context, TICK)).isEmpty();
+        assertThat(decideActions(mirrored, context, TICK)).isEmpty();
     }
 
     /** The cluster view can lag, and may still show alpha as available. */
@@ -142,18 +142,18 @@ class EvacuationTargetTest {
         assertThat(
                         evacuationStatus(
                                 RUNNING,
-                                upServer(ALPHA, I2, 8192),
-                                upServer(BETA, I1, MEMORY_MIB - 1)))
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, MEMORY_MIB - 1)))
                 .matches(status -> !status.inProgress());
     }
 
     @Test
-    void reasonListsOnlyOtherServers() {
+    void blockedStatusListsOnlyRefusalsOfOtherServers() {
         assertThat(
                         evacuationStatus(
                                         RUNNING,
                                         ALPHA_IN_MAINTENANCE,
-                                        upServer(BETA, I1, MEMORY_MIB - 1))
+                                        upServer(BETA, INCARNATION_1, MEMORY_MIB - 1))
                                 .reason())
                 .contains("beta: only 1023 MiB")
                 .doesNotContain("alpha:");

@@ -2,20 +2,20 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E7;
-import static dev.belay.decision.Samples.E8;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.EPOCH_7;
+import static dev.belay.decision.Samples.EPOCH_8;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.QEMU;
 import static dev.belay.decision.Samples.WEB;
 import static dev.belay.decision.Samples.context;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
-import static dev.belay.decision.Samples.mirroredVm;
+import static dev.belay.decision.Samples.vmWithMirroredDisk;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -39,7 +39,7 @@ import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.DiskKind;
 import java.time.Duration;
@@ -53,11 +53,11 @@ import org.junit.jupiter.api.Test;
  * such as a bridge.
  */
 class FailoverCandidatesTest {
-    private static final Present RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final Present RUNNING_ON_ALPHA = new Running(vmThatShouldRun(), ALPHA_REPLICA);
     private static final ServerView BETA_WITHOUT_BRIDGE =
             new ServerView(
                     BETA,
-                    I1,
+                    INCARNATION_1,
                     true,
                     true,
                     false,
@@ -70,44 +70,44 @@ class FailoverCandidatesTest {
                     List.of(),
                     Map.of(WEB, "This server has no bridge 'br7'."));
 
-    private static List<VmName> candidates(dev.belay.model.ServerName server, Present... vms) {
+    private static List<VmName> vmsThatCouldFailOverTo(dev.belay.model.ServerName server, Present... vms) {
         return FailoverCandidates.of(server, List.of(vms)).stream()
-                .map(candidate -> candidate.vm().name())
+                .map(candidate -> candidate.spec().name())
                 .toList();
     }
 
     private static Present vmWithSharedDisk(VmName name, boolean running) {
         var vm =
                 Vm.create(Samples.spec(name, DiskKind.SHARED), DesiredState.RUNNING, Epoch.NONE)
-                        .with(E7);
+                        .withGrantedEpoch(EPOCH_7);
         return running
-                ? new Running(vm, new RunRight(name, E7, ALPHA, I2))
+                ? new Running(vm, new ReplicaId(name, EPOCH_7, ALPHA, INCARNATION_2))
                 : new Waiting(vm, List.of());
     }
 
     @Test
     void listsVmsThatCouldFailOverToServer() {
-        assertThat(candidates(BETA, RUNNING)).containsExactly(WEB);
-        assertThat(candidates(ALPHA, RUNNING)).isEmpty();
+        assertThat(vmsThatCouldFailOverTo(BETA, RUNNING_ON_ALPHA)).containsExactly(WEB);
+        assertThat(vmsThatCouldFailOverTo(ALPHA, RUNNING_ON_ALPHA)).isEmpty();
         assertThat(
-                        candidates(
+                        vmsThatCouldFailOverTo(
                                 ALPHA,
-                                new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1))))
+                                new BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1))))
                 .containsExactly(WEB);
-        assertThat(candidates(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED))))
+        assertThat(vmsThatCouldFailOverTo(BETA, new VmState.Stopped(Samples.vm(DesiredState.STOPPED))))
                 .isEmpty();
         assertThat(
-                        candidates(
+                        vmsThatCouldFailOverTo(
                                 BETA,
                                 new Running(
-                                        mirroredVm().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
+                                        vmWithMirroredDisk().withUpToDateDisksOn(ALPHA), ALPHA_REPLICA)))
                 .as("beta has no copy of the disks")
                 .isEmpty();
         assertThat(
-                        candidates(
+                        vmsThatCouldFailOverTo(
                                 BETA,
                                 new VmState.Lockstep(
-                                        lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                                        lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                                         ALPHA_REPLICA,
                                         BETA_REPLICA)))
                 .as("beta already runs the secondary")
@@ -120,34 +120,34 @@ class FailoverCandidatesTest {
         var waitingVm = vmWithSharedDisk(new VmName("second"), false);
 
         assertThat(FailoverCandidates.of(BETA, List.of(runningVm, waitingVm)))
-                .filteredOn(candidate -> candidate.vm().name().value().equals("second"))
+                .filteredOn(candidate -> candidate.spec().name().value().equals("second"))
                 .flatExtracting(Candidate::diskConflicts)
                 .singleElement()
                 .asString()
                 .contains("VM 'first'", "already using the file");
         assertThat(FailoverCandidates.of(BETA, List.of(runningVm, waitingVm)))
-                .filteredOn(candidate -> candidate.vm().name().value().equals("first"))
+                .filteredOn(candidate -> candidate.spec().name().value().equals("first"))
                 .flatExtracting(Candidate::diskConflicts)
                 .isEmpty();
     }
 
     @Test
     void vmIsDegradedWhenFailoverTargetLacksPrerequisite() {
-        var context = context(upServer(ALPHA, I2, 4096), BETA_WITHOUT_BRIDGE);
+        var context = context(upServer(ALPHA, INCARNATION_2, 4096), BETA_WITHOUT_BRIDGE);
 
-        assertThat(VmExplanation.protection(RUNNING, context.view()))
+        assertThat(VmExplanation.protection(RUNNING_ON_ALPHA, context.view()))
                 .isEqualTo(Protection.DEGRADED);
-        assertThat(VmExplanation.of(RUNNING, context.view()))
+        assertThat(VmExplanation.of(RUNNING_ON_ALPHA, context.view()))
                 .contains("beta: This server has no bridge 'br7'");
     }
 
     @Test
     void skipsServerWithMissingPrerequisite() {
-        var context = context(upServer(ALPHA, I2, MEMORY_MIB), BETA_WITHOUT_BRIDGE);
+        var context = context(upServer(ALPHA, INCARNATION_2, MEMORY_MIB), BETA_WITHOUT_BRIDGE);
 
         assertThat(
                         VmStateMachine.decide(
-                                new Waiting(enabledVm(), List.of()), context, new VmInput.Tick()))
+                                new Waiting(vmThatShouldRun(), List.of()), context, new VmInput.Tick()))
                 .isInstanceOfSatisfying(
                         Decision.Accepted.class,
                         accepted ->
@@ -155,7 +155,7 @@ class FailoverCandidatesTest {
                                         .isEqualTo(
                                                 List.of(
                                                         new VmAction.Reserve(
-                                                                ALPHA, E8, MEMORY_MIB))));
+                                                                ALPHA, EPOCH_8, MEMORY_MIB))));
     }
 
     /**
@@ -164,35 +164,35 @@ class FailoverCandidatesTest {
      */
     @Test
     void doesNotRenewReservationOnNewIncarnation() {
-        var reserve = new VmAction.Reserve(ALPHA, E7, MEMORY_MIB);
+        var reserve = new VmAction.Reserve(ALPHA, EPOCH_7, MEMORY_MIB);
 
-        assertThat(VmPendingActions.pendingActions(RUNNING, context(upServer(ALPHA, I2, 0))::view))
+        assertThat(VmPendingActions.pendingActions(RUNNING_ON_ALPHA, context(upServer(ALPHA, INCARNATION_2, 0))::view))
                 .contains(reserve);
         assertThat(
                         VmPendingActions.pendingActions(
-                                RUNNING, context(upServer(ALPHA, Samples.I3, 0))::view))
+                                RUNNING_ON_ALPHA, context(upServer(ALPHA, Samples.INCARNATION_3, 0))::view))
                 .doesNotContain(reserve)
-                .contains(new VmAction.CheckIncarnation(ALPHA, I2));
+                .contains(new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
     }
 
     @Test
     void reportsLastFailureUntilNextStart() {
-        VmState failed =
+        VmState backingOff =
                 VmEventHandler.apply(
-                        RUNNING, new VmEvent.StartFailed(AT, ALPHA_REPLICA, "no base.img", true));
-        failed =
+                        RUNNING_ON_ALPHA, new VmEvent.StartFailed(NOW, ALPHA_REPLICA, "no base.img", true));
+        backingOff =
                 VmEventHandler.apply(
-                        failed, new VmEvent.BackOffBegan(AT, ALPHA_REPLICA, Duration.ofSeconds(2)));
-        assertThat(VmExplanation.of(failed, context().view()))
+                        backingOff, new VmEvent.BackOffBegan(NOW, ALPHA_REPLICA, Duration.ofSeconds(2)));
+        assertThat(VmExplanation.of(backingOff, context().view()))
                 .contains("Failed on server alpha", "no base.img", " 2 s");
 
-        var waiting = VmEventHandler.apply(failed, new VmEvent.NoServerFound(AT, List.of()));
+        var waiting = VmEventHandler.apply(backingOff, new VmEvent.NoServerFound(NOW, List.of()));
         assertThat(VmExplanation.of(waiting, context().view()))
                 .endsWith("Last failure: no base.img.");
         assertThat(
                         VmExplanation.of(
                                 VmEventHandler.apply(
-                                        waiting, new VmEvent.RunRightGranted(AT, ALPHA_REPLICA)),
+                                        waiting, new VmEvent.StartGranted(NOW, ALPHA_REPLICA)),
                                 context().view()))
                 .doesNotContain("no base.img");
     }

@@ -2,10 +2,10 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
-import static dev.belay.decision.Samples.E7;
+import static dev.belay.decision.Samples.EPOCH_7;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.upServer;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -20,7 +20,7 @@ import dev.belay.decision.vm.state.VmState.Present;
 import dev.belay.decision.vm.state.VmState.Running;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.VmSpec;
 import java.util.List;
@@ -34,20 +34,20 @@ class FailoverCapacityTest {
 
     private static Present runningOnAlpha(String name, int memoryMiB, int priority) {
         var spec = VmSpec.of(new VmName(name), memoryMiB).withPriority(priority);
-        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).with(E7);
-        return new Running(vm, new RunRight(spec.name(), E7, ALPHA, I2));
+        var vm = Vm.create(spec, DesiredState.RUNNING, Epoch.NONE).withGrantedEpoch(EPOCH_7);
+        return new Running(vm, new ReplicaId(spec.name(), EPOCH_7, ALPHA, INCARNATION_2));
     }
 
-    private static ClusterView viewWithShortages(List<Present> vms, ServerView... otherServers) {
+    private static ClusterView viewAfterCapacityCheck(List<Present> vms, ServerView... otherServers) {
         var servers = new java.util.ArrayList<>(List.of(otherServers));
-        servers.add(upServer(ALPHA, I2, 0));
+        servers.add(upServer(ALPHA, INCARNATION_2, 0));
         var view = context(servers.toArray(ServerView[]::new)).view();
-        return view.with(FailoverCapacity.shortages(view, vms));
+        return view.withShortages(FailoverCapacity.shortages(view, vms));
     }
 
     @Test
-    void reportsShortageAndCompetingVmsForLowestPriorityVm() {
-        var view = viewWithShortages(List.of(WEB, MAIL, DB), upServer(BETA, I1, 4096));
+    void lowestPriorityVmIsDegradedWhenMemoryIsShort() {
+        var view = viewAfterCapacityCheck(List.of(WEB, MAIL, DB), upServer(BETA, INCARNATION_1, 4096));
 
         assertThat(view.shortages())
                 .containsOnlyKeys(WEB.vm().spec().name())
@@ -61,10 +61,10 @@ class FailoverCapacityTest {
     @Test
     void combinesCapacityOfSeveralServers() {
         assertThat(
-                        viewWithShortages(
+                        viewAfterCapacityCheck(
                                         List.of(WEB, MAIL, DB),
-                                        upServer(BETA, I1, 2048),
-                                        upServer(GAMMA, I1, 3072))
+                                        upServer(BETA, INCARNATION_1, 2048),
+                                        upServer(GAMMA, INCARNATION_1, 3072))
                                 .shortages())
                 .isEmpty();
     }
@@ -72,7 +72,7 @@ class FailoverCapacityTest {
     @Test
     void vmThatFitsNowhereConsumesNoCapacity() {
         var hugeVm = runningOnAlpha("huge", 8000, 99);
-        var view = viewWithShortages(List.of(hugeVm, WEB), upServer(BETA, I1, 1024));
+        var view = viewAfterCapacityCheck(List.of(hugeVm, WEB), upServer(BETA, INCARNATION_1, 1024));
 
         assertThat(view.shortages()).isEmpty();
         assertThat(VmExplanation.of(hugeVm, view)).contains("beta: only 1024 MiB");
@@ -84,13 +84,13 @@ class FailoverCapacityTest {
         var vmOnGamma =
                 new Running(
                         runningOnAlpha("other", 4096, 50).vm(),
-                        new RunRight(new VmName("other"), E7, GAMMA, I1));
+                        new ReplicaId(new VmName("other"), EPOCH_7, GAMMA, INCARNATION_1));
 
         assertThat(
-                        viewWithShortages(
+                        viewAfterCapacityCheck(
                                         List.of(WEB, vmOnGamma),
-                                        upServer(BETA, I1, 4096),
-                                        upServer(GAMMA, I1, 0))
+                                        upServer(BETA, INCARNATION_1, 4096),
+                                        upServer(GAMMA, INCARNATION_1, 0))
                                 .shortages())
                 .isEmpty();
     }

@@ -4,9 +4,9 @@ import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -26,18 +26,18 @@ import org.junit.jupiter.api.Test;
 class LeaderTransferPolicyTest {
     private static final Voter WITNESS = new Voter(GAMMA, true, true, 0);
 
-    private static Voter server(ServerName name, int failureCost) {
+    private static Voter serverWithCost(ServerName name, int failureCost) {
         return new Voter(name, false, true, failureCost);
     }
 
     /** Polls the policy repeatedly with the same voters and returns the target of each transfer. */
     private static List<ServerName> transferTargets(int polls, Voter... voters) {
         var targets = new ArrayList<ServerName>();
-        var state = LeaderTransferPolicy.INITIAL;
+        var policy = LeaderTransferPolicy.INITIAL;
         for (int poll = 0; poll < polls; poll++) {
-            var result = state.poll(ALPHA, List.of(voters));
+            var result = policy.poll(ALPHA, List.of(voters));
             result.transferTo().ifPresent(targets::add);
-            state = result.next();
+            policy = result.nextPolicy();
         }
         return targets;
     }
@@ -47,8 +47,8 @@ class LeaderTransferPolicyTest {
         assertThat(
                         transferTargets(
                                 LeaderTransferPolicy.MIN_STABLE_POLLS,
-                                server(ALPHA, 2),
-                                server(BETA, 1),
+                                serverWithCost(ALPHA, 2),
+                                serverWithCost(BETA, 1),
                                 WITNESS))
                 .containsExactly(GAMMA);
     }
@@ -58,8 +58,8 @@ class LeaderTransferPolicyTest {
         assertThat(
                         transferTargets(
                                 LeaderTransferPolicy.MIN_STABLE_POLLS,
-                                server(ALPHA, 2),
-                                server(BETA, 1),
+                                serverWithCost(ALPHA, 2),
+                                serverWithCost(BETA, 1),
                                 new Voter(GAMMA, true, false, 0)))
                 .containsExactly(BETA);
     }
@@ -69,8 +69,8 @@ class LeaderTransferPolicyTest {
         assertThat(
                         transferTargets(
                                 LeaderTransferPolicy.MIN_STABLE_POLLS,
-                                server(ALPHA, 2),
-                                server(BETA, 0),
+                                serverWithCost(ALPHA, 2),
+                                serverWithCost(BETA, 0),
                                 WITNESS))
                 .containsExactly(GAMMA);
     }
@@ -80,16 +80,16 @@ class LeaderTransferPolicyTest {
         assertThat(
                         transferTargets(
                                 LeaderTransferPolicy.MIN_STABLE_POLLS,
-                                server(BETA, 0),
-                                server(ALPHA, 2),
+                                serverWithCost(BETA, 0),
+                                serverWithCost(ALPHA, 2),
                                 WITNESS))
                 .containsExactly(GAMMA);
         assertThat(
                         transferTargets(
                                 LeaderTransferPolicy.MIN_STABLE_POLLS,
-                                server(ALPHA, 2),
-                                server(GAMMA, 0),
-                                server(BETA, 0)))
+                                serverWithCost(ALPHA, 2),
+                                serverWithCost(GAMMA, 0),
+                                serverWithCost(BETA, 0)))
                 .containsExactly(BETA);
     }
 
@@ -98,7 +98,7 @@ class LeaderTransferPolicyTest {
         assertThat(
                         transferTargets(
                                 LeaderTransferPolicy.MIN_STABLE_POLLS - 1,
-                                server(ALPHA, 2),
+                                serverWithCost(ALPHA, 2),
                                 WITNESS))
                 .isEmpty();
         var almostStable =
@@ -107,9 +107,9 @@ class LeaderTransferPolicyTest {
                         LeaderTransferPolicy.MIN_STABLE_POLLS - 1,
                         1_000_000,
                         0);
-        var interrupted = almostStable.poll(ALPHA, List.of(server(ALPHA, 0), WITNESS));
-        assertThat(interrupted.transferTo()).isEmpty();
-        assertThat(interrupted.next().poll(ALPHA, List.of(server(ALPHA, 2), WITNESS)).transferTo())
+        var withoutCandidate = almostStable.poll(ALPHA, List.of(serverWithCost(ALPHA, 0), WITNESS));
+        assertThat(withoutCandidate.transferTo()).isEmpty();
+        assertThat(withoutCandidate.nextPolicy().poll(ALPHA, List.of(serverWithCost(ALPHA, 2), WITNESS)).transferTo())
                 .as("the count of stable polls restarts")
                 .isEmpty();
     }
@@ -121,14 +121,14 @@ class LeaderTransferPolicyTest {
                                 2 * LeaderTransferPolicy.MIN_STABLE_POLLS
                                         + LeaderTransferPolicy.BASE_COOLDOWN_POLLS
                                         - 1,
-                                server(ALPHA, 2),
+                                serverWithCost(ALPHA, 2),
                                 WITNESS))
                 .hasSize(1);
         assertThat(
                         transferTargets(
                                 2 * LeaderTransferPolicy.MIN_STABLE_POLLS
                                         + LeaderTransferPolicy.BASE_COOLDOWN_POLLS,
-                                server(ALPHA, 2),
+                                serverWithCost(ALPHA, 2),
                                 WITNESS))
                 .hasSize(2);
     }
@@ -155,16 +155,16 @@ class LeaderTransferPolicyTest {
     @Test
     void cooldownGrowsWhenLeadershipKeepsReturning() {
         int transfers = 0;
-        var state = LeaderTransferPolicy.INITIAL;
+        var policy = LeaderTransferPolicy.INITIAL;
         // Simulates a day in which the witness loses leadership two minutes after each transfer.
         for (int poll = 0, followerPollsLeft = 0; poll < 86_400; poll++) {
             if (followerPollsLeft > 0) {
                 followerPollsLeft--;
-                state = state.pollAsFollower();
+                policy = policy.skipPoll();
                 continue;
             }
-            var result = state.poll(ALPHA, List.of(server(ALPHA, 2), WITNESS));
-            state = result.next();
+            var result = policy.poll(ALPHA, List.of(serverWithCost(ALPHA, 2), WITNESS));
+            policy = result.nextPolicy();
             if (result.transferTo().isPresent()) {
                 transfers++;
                 followerPollsLeft = 120;
@@ -175,15 +175,15 @@ class LeaderTransferPolicyTest {
 
     @Test
     void resetsBackoffAfterLongPeriodAsFollower() {
-        var state = afterFirstTransfer();
+        var policy = afterFirstTransfer();
         for (int attempt = 1; attempt <= 3; attempt++) {
-            state = pollUntilTransfer(state);
-            assertThat(state.backoffExponent()).isEqualTo(attempt);
+            policy = pollUntilTransfer(policy);
+            assertThat(policy.backoffExponent()).isEqualTo(attempt);
         }
         var longTimeFollower =
                 pollAsFollower(
-                        state,
-                        LeaderTransferPolicy.BACKOFF_RESET_COOLDOWNS
+                        policy,
+                        LeaderTransferPolicy.COOLDOWNS_UNTIL_BACKOFF_RESET
                                 * (LeaderTransferPolicy.BASE_COOLDOWN_POLLS << 3));
         assertThat(pollUntilTransfer(longTimeFollower).backoffExponent()).isZero();
     }
@@ -192,51 +192,51 @@ class LeaderTransferPolicyTest {
         return pollUntilTransfer(LeaderTransferPolicy.INITIAL);
     }
 
-    private static LeaderTransferPolicy pollAsFollower(LeaderTransferPolicy before, int polls) {
-        var state = before;
+    private static LeaderTransferPolicy pollAsFollower(LeaderTransferPolicy initialPolicy, int polls) {
+        var policy = initialPolicy;
         for (int poll = 0; poll < polls; poll++) {
-            state = state.pollAsFollower();
+            policy = policy.skipPoll();
         }
-        return state;
+        return policy;
     }
 
-    private static LeaderTransferPolicy pollUntilTransfer(LeaderTransferPolicy before) {
-        var state = before;
+    private static LeaderTransferPolicy pollUntilTransfer(LeaderTransferPolicy initialPolicy) {
+        var policy = initialPolicy;
         while (true) {
-            var result = state.poll(ALPHA, List.of(server(ALPHA, 2), WITNESS));
-            state = result.next();
+            var result = policy.poll(ALPHA, List.of(serverWithCost(ALPHA, 2), WITNESS));
+            policy = result.nextPolicy();
             if (result.transferTo().isPresent()) {
-                return state;
+                return policy;
             }
         }
     }
 
-    private static int countPollsUntilTransfer(LeaderTransferPolicy before) {
-        var state = before;
+    private static int countPollsUntilTransfer(LeaderTransferPolicy initialPolicy) {
+        var policy = initialPolicy;
         for (int poll = 1; ; poll++) {
-            var result = state.poll(ALPHA, List.of(server(ALPHA, 2), WITNESS));
+            var result = policy.poll(ALPHA, List.of(serverWithCost(ALPHA, 2), WITNESS));
             if (result.transferTo().isPresent()) {
                 return poll;
             }
-            state = result.next();
+            policy = result.nextPolicy();
         }
     }
 
     @Test
     void doesNotTransferToVoterWithEqualCost() {
-        assertThat(transferTargets(100, server(ALPHA, 2), server(BETA, 2))).isEmpty();
-        assertThat(transferTargets(100, server(ALPHA, 0), server(BETA, 0), WITNESS)).isEmpty();
+        assertThat(transferTargets(100, serverWithCost(ALPHA, 2), serverWithCost(BETA, 2))).isEmpty();
+        assertThat(transferTargets(100, serverWithCost(ALPHA, 0), serverWithCost(BETA, 0), WITNESS)).isEmpty();
     }
 
     @Test
     void failureCostIsHighestForLockstepPrimary() {
-        var pair = new VmState.Lockstep(lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA);
+        var pair = new VmState.Lockstep(lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA);
         assertThat(LeaderTransferPolicy.failureCost(ALPHA, List.of(pair), false)).isEqualTo(2);
         assertThat(LeaderTransferPolicy.failureCost(BETA, List.of(pair), false)).isEqualTo(1);
         assertThat(LeaderTransferPolicy.failureCost(GAMMA, List.of(pair), false)).isZero();
         assertThat(LeaderTransferPolicy.failureCost(GAMMA, List.of(pair), true)).isEqualTo(1);
 
-        var standalone = new VmState.Running(enabledVm(), ALPHA_REPLICA);
+        var standalone = new VmState.Running(vmThatShouldRun(), ALPHA_REPLICA);
         assertThat(LeaderTransferPolicy.failureCost(ALPHA, List.of(standalone), false))
                 .as("without lockstep, a failover waits for lease expiry anyway")
                 .isZero();

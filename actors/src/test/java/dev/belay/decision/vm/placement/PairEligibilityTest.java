@@ -2,15 +2,15 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
-import static dev.belay.decision.Samples.OTHER_QEMU;
+import static dev.belay.decision.Samples.OLDER_QEMU;
 import static dev.belay.decision.Samples.QEMU;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
@@ -52,10 +52,10 @@ class PairEligibilityTest {
      */
     private static final Running MIRRORED =
             new Running(
-                    lockstepVm().with(E8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA),
                     ALPHA_REPLICA);
 
-    private static Decision<VmEvent, VmAction> onTick(Running state, ServerView... servers) {
+    private static Decision<VmEvent, VmAction> decideOnTick(Running state, ServerView... servers) {
         return VmStateMachine.decide(state, context(servers), new VmInput.Tick());
     }
 
@@ -64,13 +64,13 @@ class PairEligibilityTest {
      * operator sees.
      */
     private static String refusalExplanation(ServerView... servers) {
-        var decision = onTick(MIRRORED, servers);
+        var decision = decideOnTick(MIRRORED, servers);
         assertThat(decision).isInstanceOf(Accepted.class);
         var events = ((Accepted<VmEvent, VmAction>) decision).events();
         var state = applyEvents(MIRRORED, events);
         // The VM keeps running, and the next tick does not record the same refusals again.
         assertThat(state).isInstanceOf(Running.class);
-        assertThat(onTick((Running) state, servers)).isInstanceOf(Ignored.class);
+        assertThat(decideOnTick((Running) state, servers)).isInstanceOf(Ignored.class);
         var view = context(servers).view();
         assertThat(VmExplanation.protection(state, view)).isEqualTo(Protection.DEGRADED);
         return VmExplanation.of(state, view);
@@ -91,39 +91,39 @@ class PairEligibilityTest {
 
     private static ServerView serverWithCpu(ServerName name, String details) {
         return upServer(
-                name, I1, 8192, qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
+                name, INCARNATION_1, 8192, qemuWith("pc", "kvm", "default; vendor GenuineIntel; " + details));
     }
 
     @Test
-    void differentTscRateIsAllowedOnlyForMigrationWithScaling() {
+    void tscScalingAllowsMigrationButLockstepNeedsEqualTscRates() {
         var spec = VmSpec.of(new VmName("web"), 64);
-        var slowerTsc = serverWithCpu(ALPHA, "TSC 2100000 kHz");
+        var withSlowerTsc = serverWithCpu(ALPHA, "TSC 2100000 kHz");
         var withScaling = serverWithCpu(BETA, "TSC 2400000 kHz; TSC scaling");
         var withoutScaling = serverWithCpu(new ServerName("gamma"), "TSC 2400000 kHz");
         var migration = PairPurpose.MIGRATION;
 
-        assertThat(PairEligibility.targetRefusal(spec, migration, slowerTsc, withScaling))
+        assertThat(PairEligibility.compatibilityRefusal(spec, migration, withSlowerTsc, withScaling))
                 .isEmpty();
-        assertThat(PairEligibility.targetRefusal(spec, migration, withScaling, slowerTsc))
+        assertThat(PairEligibility.compatibilityRefusal(spec, migration, withScaling, withSlowerTsc))
                 .isPresent();
         assertThat(
-                        PairEligibility.targetRefusal(
-                                spec, PairPurpose.LOCKSTEP, slowerTsc, withScaling))
+                        PairEligibility.compatibilityRefusal(
+                                spec, PairPurpose.LOCKSTEP, withSlowerTsc, withScaling))
                 .isPresent();
         assertThat(
                         PairEligibility.tscScalingRefusal(
                                 spec,
                                 migration,
-                                List.of(slowerTsc, withScaling),
-                                slowerTsc,
+                                List.of(withSlowerTsc, withScaling),
+                                withSlowerTsc,
                                 withScaling))
                 .isEmpty();
         assertThat(
                         PairEligibility.tscScalingRefusal(
                                         spec,
                                         migration,
-                                        List.of(slowerTsc, withScaling, withoutScaling),
-                                        slowerTsc,
+                                        List.of(withSlowerTsc, withScaling, withoutScaling),
+                                        withSlowerTsc,
                                         withScaling)
                                 .toString())
                 .contains("gamma");
@@ -133,18 +133,18 @@ class PairEligibilityTest {
     void targetMustSupportVmCpuFlags() {
         var spec =
                 VmSpec.of(new VmName("web"), 64)
-                        .withHardware(Hardware.LEGACY.withFlags(List.of("pcid", "ssbd")));
+                        .withHardware(Hardware.UNSPECIFIED.withCpuFlagsAndDependencies(List.of("pcid", "ssbd")));
         var source = serverWithCpu(ALPHA, "flags pcid ssbd md-clear");
 
         assertThat(
-                        PairEligibility.targetRefusal(
+                        PairEligibility.compatibilityRefusal(
                                 spec,
                                 PairPurpose.MIGRATION,
                                 source,
                                 serverWithCpu(BETA, "flags pcid ssbd")))
                 .isEmpty();
         assertThat(
-                        PairEligibility.targetRefusal(
+                        PairEligibility.compatibilityRefusal(
                                         spec,
                                         PairPurpose.MIGRATION,
                                         source,
@@ -157,7 +157,7 @@ class PairEligibilityTest {
     void rejectsServerWithDifferentQemuVersion() {
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, OTHER_QEMU)))
+                                upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU)))
                 .contains("beta: has QEMU 9.2.0 but alpha has 11.1.3");
     }
 
@@ -167,25 +167,25 @@ class PairEligibilityTest {
         var source =
                 upServer(
                         ALPHA,
-                        I2,
+                        INCARNATION_2,
                         8192,
                         new QemuInfo("11.1.3", "pc", "kvm", "host", Optional.empty()));
         var patchUpgrade =
                 upServer(
                         BETA,
-                        I1,
+                        INCARNATION_1,
                         8192,
                         new QemuInfo("11.1.4", "pc", "kvm", "host", Optional.empty()));
         var minorUpgrade =
                 upServer(
                         BETA,
-                        I1,
+                        INCARNATION_1,
                         8192,
                         new QemuInfo("11.2.0", "pc", "kvm", "host", Optional.empty()));
 
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, source, patchUpgrade))
+        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, source, patchUpgrade))
                 .isEmpty();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, source, minorUpgrade))
+        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, source, minorUpgrade))
                 .isPresent();
     }
 
@@ -194,29 +194,29 @@ class PairEligibilityTest {
         var spec = VmSpec.of(new VmName("web"), 64);
         var newerQemu =
                 new QemuInfo("11.2.0", "pc-i440fx-11.2", "kvm", QEMU.cpu(), Optional.empty());
-        var older = upServer(ALPHA, I2, 8192);
-        var newer = upServer(BETA, I1, 8192, newerQemu);
+        var olderServer = upServer(ALPHA, INCARNATION_2, 8192);
+        var newerServer = upServer(BETA, INCARNATION_1, 8192, newerQemu);
 
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, older, newer))
+        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, olderServer, newerServer))
                 .isEmpty();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.MIGRATION, newer, older))
+        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.MIGRATION, newerServer, olderServer))
                 .isPresent();
-        assertThat(PairEligibility.targetRefusal(spec, PairPurpose.LOCKSTEP, older, newer))
+        assertThat(PairEligibility.compatibilityRefusal(spec, PairPurpose.LOCKSTEP, olderServer, newerServer))
                 .isPresent();
     }
 
     @Test
     void fallsBackToMirrorOnServerWithDifferentQemu() {
-        assertThat(onTick(RUNNING, upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, OTHER_QEMU)))
+        assertThat(decideOnTick(RUNNING, upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU)))
                 .isEqualTo(
                         Samples.accepted(
                                 List.of(
                                         new VmEvent.PairingTried(
-                                                AT,
+                                                NOW,
                                                 BETA,
                                                 List.of(),
                                                 Optional.of(SyncStage.MIRROR))),
-                                List.of(new VmAction.Reserve(BETA, E8, 0))));
+                                List.of(new VmAction.Reserve(BETA, EPOCH_8, 0))));
     }
 
     /** The mirror sync can take a long time and would delay lockstep. */
@@ -224,17 +224,17 @@ class PairEligibilityTest {
     void abortsMirrorSyncWhenLockstepBecomesPossible() {
         var syncing =
                 new Syncing(
-                        lockstepVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
-        var incompatibleBeta = upServer(BETA, I1, 8192, OTHER_QEMU);
+                        lockstepVm().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIRROR, 40);
+        var incompatibleBeta = upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU);
         var tick = new VmInput.Tick();
         assertThat(
                         VmStateMachine.decide(
                                 syncing,
-                                context(upServer(ALPHA, I2, 8192), incompatibleBeta),
+                                context(upServer(ALPHA, INCARNATION_2, 8192), incompatibleBeta),
                                 tick))
                 .isInstanceOf(Ignored.class);
         var context =
-                context(upServer(ALPHA, I2, 8192), incompatibleBeta, upServer(GAMMA, I1, 8192));
+                context(upServer(ALPHA, INCARNATION_2, 8192), incompatibleBeta, upServer(GAMMA, INCARNATION_1, 8192));
         assertThat(VmStateMachine.decide(syncing, context, tick))
                 .isInstanceOfSatisfying(
                         Accepted.class,
@@ -246,15 +246,15 @@ class PairEligibilityTest {
     @Test
     void choosesNextServerWithMatchingQemu() {
         assertThat(
-                        onTick(
+                        decideOnTick(
                                 RUNNING,
-                                upServer(ALPHA, I2, 8192),
-                                upServer(BETA, I1, 8192, OTHER_QEMU),
-                                upServer(GAMMA, I1, 4096)))
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, 8192, OLDER_QEMU),
+                                upServer(GAMMA, INCARNATION_1, 4096)))
                 .isEqualTo(
                         Samples.accepted(
-                                List.of(new VmEvent.PairingTried(AT, GAMMA, List.of())),
-                                List.of(new VmAction.Reserve(GAMMA, E8, 2 * MEMORY_MIB))));
+                                List.of(new VmEvent.PairingTried(NOW, GAMMA, List.of())),
+                                List.of(new VmAction.Reserve(GAMMA, EPOCH_8, 2 * MEMORY_MIB))));
     }
 
     @Test
@@ -262,7 +262,7 @@ class PairEligibilityTest {
         var betaQemu = qemuWith("pc-q35-11.1", QEMU.accelerator(), QEMU.cpu());
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, betaQemu)))
+                                upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, betaQemu)))
                 .contains("pc-q35-11.1 but alpha uses pc-i440fx-11.1");
     }
 
@@ -271,7 +271,7 @@ class PairEligibilityTest {
         var betaQemu = qemuWith(QEMU.machine(), "tcg", QEMU.cpu());
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, I2, 8192), upServer(BETA, I1, 8192, betaQemu)))
+                                upServer(ALPHA, INCARNATION_2, 8192), upServer(BETA, INCARNATION_1, 8192, betaQemu)))
                 .contains("beta: uses accelerator tcg but alpha uses kvm");
     }
 
@@ -285,8 +285,8 @@ class PairEligibilityTest {
         var betaQemu = qemuWith(QEMU.machine(), "kvm", "host (Intel Xeon Gold 6130)");
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, I2, 8192, alphaQemu),
-                                upServer(BETA, I1, 8192, betaQemu)))
+                                upServer(ALPHA, INCARNATION_2, 8192, alphaQemu),
+                                upServer(BETA, INCARNATION_1, 8192, betaQemu)))
                 .contains(
                         "beta: uses CPU model host (Intel Xeon Gold 6130) but alpha uses host (AMD EPYC 9354)");
     }
@@ -295,8 +295,8 @@ class PairEligibilityTest {
     void rejectsTargetWithUnverifiedQemu() {
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, I2, 8192),
-                                upServer(BETA, I1, 8192, unverifiedQemu("self-test failed"))))
+                                upServer(ALPHA, INCARNATION_2, 8192),
+                                upServer(BETA, INCARNATION_1, 8192, unverifiedQemu("self-test failed"))))
                 .contains("beta: self-test failed");
     }
 
@@ -308,8 +308,8 @@ class PairEligibilityTest {
     void rejectsSourceWithUnverifiedQemu() {
         assertThat(
                         refusalExplanation(
-                                upServer(ALPHA, I2, 8192, unverifiedQemu("self-test failed")),
-                                upServer(BETA, I1, 8192)))
+                                upServer(ALPHA, INCARNATION_2, 8192, unverifiedQemu("self-test failed")),
+                                upServer(BETA, INCARNATION_1, 8192)))
                 .contains("alpha: the VM is running there, but self-test failed");
     }
 
@@ -318,7 +318,7 @@ class PairEligibilityTest {
         var initializing =
                 new ServerView(
                         BETA,
-                        I1,
+                        INCARNATION_1,
                         true,
                         true,
                         false,
@@ -328,13 +328,13 @@ class PairEligibilityTest {
                         8192,
                         Optional.empty(),
                         Optional.empty());
-        assertThat(onTick(RUNNING, upServer(ALPHA, I2, 8192), initializing))
+        assertThat(decideOnTick(RUNNING, upServer(ALPHA, INCARNATION_2, 8192), initializing))
                 .as("records the reason but takes no action")
                 .isInstanceOfSatisfying(
                         Accepted.class, accepted -> assertThat(accepted.actions()).isEmpty());
-        assertThat(refusalExplanation(upServer(ALPHA, I2, 8192), initializing))
+        assertThat(refusalExplanation(upServer(ALPHA, INCARNATION_2, 8192), initializing))
                 .contains("beta: the server has not reported its QEMU version");
-        var view = context(upServer(ALPHA, I2, 8192), initializing).view();
+        var view = context(upServer(ALPHA, INCARNATION_2, 8192), initializing).view();
         assertThat(view.isAnotherServerInitializing(ALPHA))
                 .as("a shutdown of alpha waits for beta")
                 .isTrue();
@@ -346,27 +346,27 @@ class PairEligibilityTest {
         var intel =
                 upServer(
                         ALPHA,
-                        I2,
+                        INCARNATION_2,
                         8192,
                         qemuWith(QEMU.machine(), "kvm", "default; vendor GenuineIntel"));
         var amd =
                 upServer(
                         BETA,
-                        I1,
+                        INCARNATION_1,
                         8192,
                         qemuWith(QEMU.machine(), "kvm", "default; vendor AuthenticAMD"));
 
         assertThat(refusalExplanation(intel, amd))
                 .contains("beta: has CPU vendor AuthenticAMD but alpha has GenuineIntel");
         assertThat(
-                        PairEligibility.targetRefusal(
+                        PairEligibility.compatibilityRefusal(
                                 VmSpec.of(new VmName("web"), 64),
                                 PairPurpose.MIGRATION,
                                 intel,
                                 amd))
                 .isPresent();
         assertThat(
-                        PairEligibility.targetRefusal(
+                        PairEligibility.compatibilityRefusal(
                                 VmSpec.of(new VmName("web"), 64), PairPurpose.MIRROR, intel, amd))
                 .isEmpty();
     }

@@ -29,21 +29,21 @@ class ResourceConflictsTest {
     }
 
     @Test
-    void localDiskConflictsWithWaitingVmOnlyOnSameServer() {
+    void sameLocalDiskPathConflictsOnlyOnSameServer() {
         var vm = vmWithLocalDisk(new VmName("own"), "alpha");
 
-        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("bravo"))))
+        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherVmWithDiskOn("bravo"))))
                 .isEmpty();
-        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherWaitingVm("alpha"))))
+        assertThat(ResourceConflicts.findVmUsingDisksOf(vm, List.of(otherVmWithDiskOn("alpha"))))
                 .contains(OTHER_VM);
     }
 
-    private static Waiting otherWaitingVm(String server) {
+    private static Waiting otherVmWithDiskOn(String server) {
         return new Waiting(vmWithLocalDisk(OTHER_VM, server), List.of());
     }
 
     @Test
-    void detectsConflictBetweenEquivalentPaths() {
+    void pathsConflictOnlyIfEqualAfterNormalization() {
         var spec = vmWithLocalDisk(new VmName("own"), "alpha").spec();
         for (var path : List.of("/srv//./data.raw", "/../tmp/../srv/data.raw", "/srv/x/data.raw")) {
             var otherSpec =

@@ -2,21 +2,21 @@ package dev.belay.decision.vm.placement;
 
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.ALPHA_REPLICA;
-import static dev.belay.decision.Samples.AT;
+import static dev.belay.decision.Samples.NOW;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.BETA_REPLICA;
-import static dev.belay.decision.Samples.BOTH_UP;
+import static dev.belay.decision.Samples.BOTH_SERVERS_UP;
 import static dev.belay.decision.Samples.DISARM_PERIOD;
-import static dev.belay.decision.Samples.E8;
+import static dev.belay.decision.Samples.EPOCH_8;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.MEMORY_MIB;
 import static dev.belay.decision.Samples.NO_CARRIER;
 import static dev.belay.decision.Samples.applyEvents;
 import static dev.belay.decision.Samples.context;
 import static dev.belay.decision.Samples.downServer;
-import static dev.belay.decision.Samples.enabledVm;
+import static dev.belay.decision.Samples.vmThatShouldRun;
 import static dev.belay.decision.Samples.lockstepVm;
 import static dev.belay.decision.Samples.serverInMaintenance;
 import static dev.belay.decision.Samples.upServer;
@@ -49,7 +49,7 @@ import dev.belay.decision.vm.state.VmState.Syncing;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.spec.DiskKind;
 import dev.belay.model.spec.NicSpec;
 import dev.belay.model.spec.VmSpec;
@@ -73,16 +73,16 @@ class UnhealthyServerTest {
             new Component(Kind.TEMPERATURE, "nvme0", Health.DEGRADED, "90 °C");
 
     private static final ServerView UNHEALTHY_ALPHA =
-            withComponents(upServer(ALPHA, I2, 8192), FAILED_MEMORY);
-    private static final ServerView HEALTHY_BETA = upServer(BETA, I1, 4096);
+            withComponents(upServer(ALPHA, INCARNATION_2, 8192), FAILED_MEMORY);
+    private static final ServerView HEALTHY_BETA = upServer(BETA, INCARNATION_1, 4096);
     private static final VmDecisionContext ONLY_BETA_HEALTHY =
             context(UNHEALTHY_ALPHA, HEALTHY_BETA);
-    private static final Running RUNNING = new Running(enabledVm(), ALPHA_REPLICA);
+    private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
     private static final Syncing MIGRATING =
-            new Syncing(enabledVm().with(E8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
+            new Syncing(vmThatShouldRun().withGrantedEpoch(EPOCH_8), ALPHA_REPLICA, BETA_REPLICA, SyncStage.MIGRATION, 40);
     private static final Lockstep LOCKSTEP =
             new Lockstep(
-                    lockstepVm().with(E8).withUpToDateDisksOn(ALPHA, BETA),
+                    lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA),
                     ALPHA_REPLICA,
                     BETA_REPLICA);
 
@@ -120,7 +120,7 @@ class UnhealthyServerTest {
     @Test
     void migratesVmToHealthyServer() {
         assertThat(actions(RUNNING, ONLY_BETA_HEALTHY, TICK))
-                .containsExactly(new VmAction.Reserve(BETA, E8, MEMORY_MIB));
+                .containsExactly(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
         assertThat(VmExplanation.of(RUNNING, ONLY_BETA_HEALTHY.view()))
                 .contains("mc0 has failed: errors: 1", "will be live-migrated");
         assertThat(
@@ -141,7 +141,7 @@ class UnhealthyServerTest {
                 .isInstanceOfSatisfying(
                         Running.class,
                         s ->
-                                assertThat(s.vm().secondarySearch().refusals())
+                                assertThat(s.vm().pairingAttempts().refusals())
                                         .singleElement()
                                         .matches(refusal ->
                                                 refusal.reason().contains("also unhealthy")));
@@ -170,11 +170,11 @@ class UnhealthyServerTest {
     }
 
     @Test
-    void cancelsMigrationButDoesNotMigrateBackWhenServerRecovers() {
-        assertThat(actions(MIGRATING, BOTH_UP, TICK))
+    void serverRecoveryCancelsOnlyUnfinishedMigration() {
+        assertThat(actions(MIGRATING, BOTH_SERVERS_UP, TICK))
                 .contains(new VmAction.GoSolo(ALPHA_REPLICA, BETA_REPLICA));
-        var migrated = new Running(enabledVm().with(E8), BETA_REPLICA);
-        assertThat(VmStateMachine.decide(migrated, BOTH_UP, TICK)).isInstanceOf(Ignored.class);
+        var migrated = new Running(vmThatShouldRun().withGrantedEpoch(EPOCH_8), BETA_REPLICA);
+        assertThat(VmStateMachine.decide(migrated, BOTH_SERVERS_UP, TICK)).isInstanceOf(Ignored.class);
     }
 
     @Test
@@ -182,7 +182,7 @@ class UnhealthyServerTest {
         var view =
                 new ClusterView(
                         ONLY_BETA_HEALTHY.view().servers(), Optional.of(DISARM_PERIOD), List.of());
-        var context = new VmDecisionContext(AT, "witness", view);
+        var context = new VmDecisionContext(NOW, "witness", view);
         assertThat(stateAfter(RUNNING, context, TICK)).isInstanceOf(Running.class);
         assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
     }
@@ -206,7 +206,7 @@ class UnhealthyServerTest {
     @Test
     void allowsSecondaryOnUnhealthyServerAsLastResort() {
         var context =
-                context(upServer(ALPHA, I2, 8192), withComponents(HEALTHY_BETA, FAILED_MEMORY));
+                context(upServer(ALPHA, INCARNATION_2, 8192), withComponents(HEALTHY_BETA, FAILED_MEMORY));
         assertThat(VmStateMachine.decide(LOCKSTEP, context, TICK)).isInstanceOf(Ignored.class);
         assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK))
                 .isInstanceOf(Pairing.class);
@@ -222,37 +222,37 @@ class UnhealthyServerTest {
         var mirrored =
                 new Running(
                         Vm.create(Samples.MIRROR_SPEC, DesiredState.RUNNING, Epoch.NONE)
-                                .with(E8)
+                                .withGrantedEpoch(EPOCH_8)
                                 .withUpToDateDisksOn(ALPHA, BETA)
                                 .withMirror(BETA_REPLICA),
                         ALPHA_REPLICA);
         var degradedDrive = new Component(Kind.DRIVE, "/dev/sda", Health.DEGRADED, "sectors: 1");
         var context =
                 context(
-                        withComponents(upServer(ALPHA, I2, 8192), degradedDrive, FAILED_MEMORY),
+                        withComponents(upServer(ALPHA, INCARNATION_2, 8192), degradedDrive, FAILED_MEMORY),
                         HEALTHY_BETA);
 
-        var reserving = (Pairing) stateAfter(mirrored, context, TICK);
-        assertThat(reserving.vm().upToDateServers())
+        var pairing = (Pairing) stateAfter(mirrored, context, TICK);
+        assertThat(pairing.vm().upToDateServers())
                 .as("both copies are still up to date")
                 .containsExactly(ALPHA, BETA);
         assertThat(
                         stateAfter(
-                                reserving,
+                                pairing,
                                 context,
-                                new VmInput.ReservationRefused(BETA, E8, "not enough memory")))
+                                new VmInput.ReservationRefused(BETA, EPOCH_8, "not enough memory")))
                 .isInstanceOfSatisfying(
                         Running.class, s -> assertThat(s.vm().diskLender()).isEmpty());
         assertThat(
                         stateAfter(
-                                reserving,
+                                pairing,
                                 context,
-                                new VmInput.Reserved(BETA, BETA_REPLICA.incarnation(), E8)))
+                                new VmInput.Reserved(BETA, BETA_REPLICA.incarnation(), EPOCH_8)))
                 .isInstanceOfSatisfying(
                         Syncing.class, s -> assertThat(s.vm().diskLender()).contains(BETA_REPLICA));
         var bothDrivesDegraded =
                 context(
-                        withComponents(upServer(ALPHA, I2, 8192), degradedDrive),
+                        withComponents(upServer(ALPHA, INCARNATION_2, 8192), degradedDrive),
                         withComponents(HEALTHY_BETA, degradedDrive));
         assertThat(VmStateMachine.decide(mirrored, bothDrivesDegraded, TICK))
                 .isInstanceOf(Ignored.class);
@@ -268,21 +268,21 @@ class UnhealthyServerTest {
     @Test
     void secondaryWithFailedDiskLosesToHealthyPrimary() {
         var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "it is read-only");
-        var alpha = upServer(ALPHA, I2, 8192);
-        var primaryClaim = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "connection lost");
-        var secondaryClaim = new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "connection lost");
+        var alpha = upServer(ALPHA, INCARNATION_2, 8192);
+        var primaryRequest = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "connection lost");
+        var secondaryRequest = new VmInput.PeerLost(BETA_REPLICA, ALPHA_REPLICA, "connection lost");
 
         var betaDiskFailed = context(alpha, withComponents(HEALTHY_BETA, failedDisk));
-        assertThat(VmStateMachine.decide(LOCKSTEP, betaDiskFailed, secondaryClaim))
+        assertThat(VmStateMachine.decide(LOCKSTEP, betaDiskFailed, secondaryRequest))
                 .isInstanceOf(Ignored.class);
-        assertThat(winner(betaDiskFailed, primaryClaim)).isEqualTo(ALPHA_REPLICA);
+        assertThat(winner(betaDiskFailed, primaryRequest)).isEqualTo(ALPHA_REPLICA);
 
         assertThat(
                         winner(
                                 context(
-                                        downServer(ALPHA, I2),
+                                        downServer(ALPHA, INCARNATION_2),
                                         withComponents(HEALTHY_BETA, failedDisk)),
-                                secondaryClaim))
+                                secondaryRequest))
                 .as("the primary's server is down")
                 .isEqualTo(BETA_REPLICA);
         assertThat(
@@ -290,27 +290,27 @@ class UnhealthyServerTest {
                                 context(
                                         withComponents(alpha, failedDisk),
                                         withComponents(HEALTHY_BETA, failedDisk)),
-                                secondaryClaim))
+                                secondaryRequest))
                 .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
-        assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryClaim))
+        assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryRequest))
                 .as("the primary's claim is granted because its output may be blocked")
                 .isEqualTo(ALPHA_REPLICA);
     }
 
-    private static RunRight winner(VmDecisionContext context, VmInput claim) {
-        return ((VmState.GoingSolo) stateAfter(LOCKSTEP, context, claim)).winner();
+    private static ReplicaId winner(VmDecisionContext context, VmInput request) {
+        return ((VmState.GoingSolo) stateAfter(LOCKSTEP, context, request)).winner();
     }
 
     @Test
     void doesNotCreateCopyOnFailedDisk() {
         var failedDisk = new Component(Kind.DISK, "/srv", Health.FAILED, "not responding");
-        var context = context(upServer(ALPHA, I2, 8192), withComponents(HEALTHY_BETA, failedDisk));
+        var context = context(upServer(ALPHA, INCARNATION_2, 8192), withComponents(HEALTHY_BETA, failedDisk));
         assertThat(stateAfter(new Running(lockstepVm(), ALPHA_REPLICA), context, TICK))
                 .isInstanceOfSatisfying(
                         Running.class,
                         s ->
-                                assertThat(s.vm().secondarySearch().refusals())
+                                assertThat(s.vm().pairingAttempts().refusals())
                                         .singleElement()
                                         .matches(refusal ->
                                                 refusal.reason().contains("/srv has failed")));
@@ -318,7 +318,7 @@ class UnhealthyServerTest {
 
     @Test
     void restartsTerminatedVmOnHealthyServer() {
-        var backingOff = new BackingOff(enabledVm(), ALPHA_REPLICA, Duration.ofSeconds(1));
+        var backingOff = new BackingOff(vmThatShouldRun(), ALPHA_REPLICA, Duration.ofSeconds(1));
         var backOffElapsed = new VmInput.BackOffElapsed(ALPHA_REPLICA.epoch());
         assertThat(stateAfter(backingOff, ONLY_BETA_HEALTHY, backOffElapsed))
                 .isInstanceOfSatisfying(
@@ -330,7 +330,7 @@ class UnhealthyServerTest {
 
     @Test
     void placementPrefersHealthyServers() {
-        var waiting = new Waiting(enabledVm(), List.of());
+        var waiting = new Waiting(vmThatShouldRun(), List.of());
         assertThat(stateAfter(waiting, ONLY_BETA_HEALTHY, TICK))
                 .isInstanceOfSatisfying(
                         Placing.class, s -> assertThat(s.candidate()).isEqualTo(BETA));
@@ -347,7 +347,7 @@ class UnhealthyServerTest {
     void evacuationAcceptsUnhealthyTarget() {
         var context =
                 context(
-                        serverInMaintenance(ALPHA, I2, false),
+                        serverInMaintenance(ALPHA, INCARNATION_2, false),
                         withComponents(HEALTHY_BETA, FAILED_MEMORY));
         assertThat(stateAfter(RUNNING, context, TICK)).isInstanceOf(Pairing.class);
     }
@@ -356,7 +356,7 @@ class UnhealthyServerTest {
     @EnumSource(Kind.class)
     void considersOnlyComponentsThatVmUses(Kind kind) {
         var component = new Component(kind, "br0", Health.FAILED, "reason");
-        var server = withComponents(upServer(GAMMA, I1, 4096), component);
+        var server = withComponents(upServer(GAMMA, INCARNATION_1, 4096), component);
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.SHARED, "br1")).isPresent())
                 .isEqualTo(kind == Kind.MEMORY || kind == Kind.TEMPERATURE || kind == Kind.DRIVE);
         assertThat(server.worstUnhealthyComponent(spec(DiskKind.EPHEMERAL, "br0")).isPresent())

@@ -3,8 +3,8 @@ package dev.belay.decision.vm.placement;
 import static dev.belay.decision.Samples.ALPHA;
 import static dev.belay.decision.Samples.BETA;
 import static dev.belay.decision.Samples.GAMMA;
-import static dev.belay.decision.Samples.I1;
-import static dev.belay.decision.Samples.I2;
+import static dev.belay.decision.Samples.INCARNATION_1;
+import static dev.belay.decision.Samples.INCARNATION_2;
 import static dev.belay.decision.Samples.applyEvents;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -32,7 +32,7 @@ import dev.belay.decision.vm.state.VmState.Lockstep;
 import dev.belay.decision.vm.state.VmState.Waiting;
 import dev.belay.model.DesiredState;
 import dev.belay.model.Epoch;
-import dev.belay.model.RunRight;
+import dev.belay.model.ReplicaId;
 import dev.belay.model.ServerName;
 import dev.belay.model.VmName;
 import dev.belay.model.spec.ProtectionLevel;
@@ -53,25 +53,25 @@ import org.junit.jupiter.params.provider.EnumSource;
  */
 class UnreachablePairsTest {
     private static final VmName WEB = new VmName("web");
-    private static final RunRight PRIMARY = new RunRight(WEB, new Epoch(7), ALPHA, I2);
-    private static final RunRight SECONDARY = new RunRight(WEB, new Epoch(8), BETA, I1);
+    private static final ReplicaId PRIMARY = new ReplicaId(WEB, new Epoch(7), ALPHA, INCARNATION_2);
+    private static final ReplicaId SECONDARY = new ReplicaId(WEB, new Epoch(8), BETA, INCARNATION_1);
     private static final Vm VM =
-            Vm.create(Samples.PAIR_SPEC, DesiredState.RUNNING, Epoch.NONE)
-                    .with(new Epoch(8))
+            Vm.create(Samples.LOCKSTEP_SPEC, DesiredState.RUNNING, Epoch.NONE)
+                    .withGrantedEpoch(new Epoch(8))
                     .withUpToDateDisksOn(ALPHA, BETA);
     private static final Lockstep PAIR = new Lockstep(VM, PRIMARY, SECONDARY);
-    private static final ServerState.Live SERVER =
+    private static final ServerState.Live ALPHA_STATE =
             new ServerState.Live(
                     new ServerState.Server(
-                            ALPHA, I2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
+                            ALPHA, INCARNATION_2, "boot", 8192, Optional.of(Samples.LEASE_TERMS)),
                     Map.of(WEB, new ServerState.Reservation(new Epoch(7), 1024)),
                     FailureHistory.NONE,
                     Optional.empty());
 
-    private static VmInput fenceProved(RunRight runRight, FencingProof.Kind kind) {
+    private static VmInput fenceProved(ReplicaId replicaId, FencingProof.Kind kind) {
         return new VmInput.FenceProved(
-                runRight.server(),
-                runRight.incarnation(),
+                replicaId.server(),
+                replicaId.incarnation(),
                 new FencingProof(kind, "detail", Instant.EPOCH));
     }
 
@@ -90,7 +90,7 @@ class UnreachablePairsTest {
     }
 
     private static VmState bothServersLost() {
-        var state = stateAfter(PAIR, new VmInput.ServerLost(ALPHA, I2, List.of()));
+        var state = stateAfter(PAIR, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         assertThat(state).isInstanceOf(FailingOver.class);
         return state;
     }
@@ -98,7 +98,7 @@ class UnreachablePairsTest {
     @Test
     void expiryOfBothLeasesDoesNotAllowRestart() {
         var state = stateAfter(bothServersLost(), fenceProved(PRIMARY, FencingProof.Kind.LEASE));
-        state = stateAfter(state, new VmInput.ServerLost(BETA, I1, List.of()));
+        state = stateAfter(state, new VmInput.ServerLost(BETA, INCARNATION_1, List.of()));
         state = stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
         state = stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
         assertThat(state)
@@ -111,8 +111,8 @@ class UnreachablePairsTest {
                 .contains("may still be running", "may run twice");
         assertThat(VmPendingActions.pendingActions(state))
                 .contains(
-                        new VmAction.CheckIncarnation(BETA, I1),
-                        new VmAction.CheckIncarnation(ALPHA, I2));
+                        new VmAction.CheckIncarnation(BETA, INCARNATION_1),
+                        new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
     }
 
     @ParameterizedTest
@@ -128,39 +128,39 @@ class UnreachablePairsTest {
     @EnumSource(
             value = FencingProof.Kind.class,
             names = {"AGENT", "REBOOTED", "CLEANED"})
-    void waitsForVouchExpiryAfterSecondaryTerminates(FencingProof.Kind kind) {
+    void waitsForDeadlineExtensionToExpireAfterSecondaryTerminates(FencingProof.Kind kind) {
         var state = bothServersLost();
         assertThat(actions(state, fenceProved(SECONDARY, kind)))
-                .containsExactly(new VmAction.ScheduleVouchExpiry(SECONDARY));
+                .containsExactly(new VmAction.ScheduleDeadlineExtensionExpiry(SECONDARY));
         state = stateAfter(state, fenceProved(SECONDARY, kind));
         assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE)))
                 .isEqualTo(state);
-        state = stateAfter(state, new VmInput.PeerVouchExpired(SECONDARY));
+        state = stateAfter(state, new VmInput.DeadlineExtensionExpired(SECONDARY));
         assertThat(state).isInstanceOf(FailingOver.class);
         assertThat(stateAfter(state, fenceProved(PRIMARY, FencingProof.Kind.LEASE)))
                 .isInstanceOf(Waiting.class);
     }
 
     @Test
-    void terminationReportAlsoSchedulesVouchExpiry() {
+    void terminationReportAlsoSchedulesDeadlineExtensionExpiry() {
         assertThat(
                         actions(
                                 bothServersLost(),
                                 new VmInput.ReplicaGone(SECONDARY, VmInput.Cause.STOPPED, "")))
-                .containsExactly(new VmAction.ScheduleVouchExpiry(SECONDARY));
+                .containsExactly(new VmAction.ScheduleDeadlineExtensionExpiry(SECONDARY));
     }
 
     @Test
     void leaseExpiryDoesNotAllowRestartDuringTakeover() {
-        VmState solo =
+        VmState takingOver =
                 new GoingSolo(
                         VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
                         SECONDARY,
                         PRIMARY);
-        solo = stateAfter(solo, new VmInput.ServerLost(ALPHA, I2, List.of()));
-        solo = stateAfter(solo, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
-        assertThat(((GoingSolo) solo).vm().terminatingReplicas()).containsExactly(PRIMARY);
-        var state = stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
+        takingOver = stateAfter(takingOver, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
+        takingOver = stateAfter(takingOver, fenceProved(PRIMARY, FencingProof.Kind.LEASE));
+        assertThat(((GoingSolo) takingOver).vm().terminatingReplicas()).containsExactly(PRIMARY);
+        var state = stateAfter(takingOver, fenceProved(SECONDARY, FencingProof.Kind.LEASE));
         assertThat(state).isInstanceOf(FailingOver.class);
         assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
                 .isEqualTo(state);
@@ -168,15 +168,15 @@ class UnreachablePairsTest {
 
     @Test
     void leaseExpiryAllowsRestartAfterTakeover() {
-        VmState solo =
+        VmState state =
                 new GoingSolo(
                         VM.withUpToDateDisksOn(BETA).withTerminatingReplica(PRIMARY),
                         SECONDARY,
                         PRIMARY);
-        solo = stateAfter(solo, new VmInput.SoloDone(SECONDARY, PRIMARY, List.of()));
-        solo = stateAfter(solo, new VmInput.ServerLost(ALPHA, I2, List.of()));
-        assertThat(((VmState.Present) solo).vm().terminatingReplicas()).isEmpty();
-        assertThat(stateAfter(solo, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
+        state = stateAfter(state, new VmInput.SoloDone(SECONDARY, PRIMARY, List.of()));
+        state = stateAfter(state, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
+        assertThat(((VmState.Present) state).vm().terminatingReplicas()).isEmpty();
+        assertThat(stateAfter(state, fenceProved(SECONDARY, FencingProof.Kind.LEASE)))
                 .isInstanceOf(Waiting.class);
     }
 
@@ -189,8 +189,8 @@ class UnreachablePairsTest {
     }
 
     private static boolean hostsOnlyUnreachablePairs(
-            VmState vm, Predicate<RunRight> isUnreachable) {
-        return UnreachablePairs.hostsOnlyUnreachablePairs(SERVER, _ -> vm, isUnreachable);
+            VmState vm, Predicate<ReplicaId> isUnreachable) {
+        return UnreachablePairs.hostsOnlyUnreachablePairs(ALPHA_STATE, _ -> vm, isUnreachable);
     }
 
     @Test
@@ -201,12 +201,12 @@ class UnreachablePairsTest {
                 .isFalse();
         assertThat(hostsOnlyUnreachablePairs(new GoingSolo(VM, PRIMARY, SECONDARY), _ -> true))
                 .isFalse();
-        var staleRunRight = new RunRight(WEB, new Epoch(7), ALPHA, I1);
-        assertThat(hostsOnlyUnreachablePairs(new Lockstep(VM, staleRunRight, SECONDARY), _ -> true))
+        var staleReplicaId = new ReplicaId(WEB, new Epoch(7), ALPHA, INCARNATION_1);
+        assertThat(hostsOnlyUnreachablePairs(new Lockstep(VM, staleReplicaId, SECONDARY), _ -> true))
                 .isFalse();
         var emptyServer =
                 new ServerState.Live(
-                        SERVER.server(), Map.of(), FailureHistory.NONE, Optional.empty());
+                        ALPHA_STATE.server(), Map.of(), FailureHistory.NONE, Optional.empty());
         assertThat(UnreachablePairs.hostsOnlyUnreachablePairs(emptyServer, _ -> PAIR, _ -> true))
                 .isFalse();
     }
@@ -218,15 +218,15 @@ class UnreachablePairsTest {
     @Test
     void mirrorOnServerDoesNotJustifyFencing() {
         var db = new VmName("db");
-        var dbOnAlpha = new RunRight(db, new Epoch(4), ALPHA, I2);
-        var dbOnGamma = new RunRight(db, new Epoch(3), GAMMA, I1);
+        var dbOnAlpha = new ReplicaId(db, new Epoch(4), ALPHA, INCARNATION_2);
+        var dbOnGamma = new ReplicaId(db, new Epoch(3), GAMMA, INCARNATION_1);
         var mirrored =
                 new VmState.Running(
-                        VM.with(ProtectionLevel.RESTART).withMirror(dbOnAlpha), dbOnGamma);
+                        VM.withLevel(ProtectionLevel.RESTART).withMirror(dbOnAlpha), dbOnGamma);
         var reservation = new ServerState.Reservation(new Epoch(7), 1024);
         var serverWithBothVms =
                 new ServerState.Live(
-                        SERVER.server(),
+                        ALPHA_STATE.server(),
                         Map.of(WEB, reservation, db, new ServerState.Reservation(new Epoch(4), 0)),
                         FailureHistory.NONE,
                         Optional.empty());
@@ -241,7 +241,7 @@ class UnreachablePairsTest {
                 .isFalse();
         var runningOnAlpha =
                 new VmState.Running(
-                        VM.with(ProtectionLevel.RESTART).withMirror(dbOnGamma), dbOnAlpha);
+                        VM.withLevel(ProtectionLevel.RESTART).withMirror(dbOnGamma), dbOnAlpha);
         assertThat(
                         UnreachablePairs.hostsOnlyUnreachablePairs(
                                 serverWithBothVms,
@@ -266,17 +266,17 @@ class UnreachablePairsTest {
     void defersFencingUntilOperatorConfirmsPowerOff() {
         var serverLost =
                 new ServerInput.Lost(
-                        I2, List.of(), 1, 4, true, true, ServerInput.FencingMode.AT_ONCE, 1);
-        assertThat(ServerStateMachine.decide(ALPHA, SERVER, Instant.EPOCH, serverLost))
+                        INCARNATION_2, List.of(), 1, 4, true, true, ServerInput.FencingMode.AT_ONCE, 1);
+        assertThat(ServerStateMachine.decide(ALPHA, ALPHA_STATE, Instant.EPOCH, serverLost))
                 .isInstanceOf(Ignored.class);
-        var confirmOff = new ServerInput.ConfirmOff(I2, false);
-        assertThat(ServerStateMachine.decide(ALPHA, SERVER, Instant.EPOCH, confirmOff))
+        var confirmOff = new ServerInput.ConfirmOff(INCARNATION_2, false);
+        assertThat(ServerStateMachine.decide(ALPHA, ALPHA_STATE, Instant.EPOCH, confirmOff))
                 .isInstanceOfSatisfying(
                         Accepted.class,
                         accepted ->
                                 assertThat(accepted.events())
                                         .hasAtLeastOneElementOfType(
-                                                ServerEvent.ServerFenced.class));
+                                                ServerEvent.FencingBegan.class));
     }
 
     @Test
@@ -286,10 +286,10 @@ class UnreachablePairsTest {
                                 PAIR,
                                 new ClusterView(
                                         List.of(
-                                                unreachableServer(ALPHA, I2),
-                                                unreachableServer(BETA, I1)))))
+                                                unreachableServer(ALPHA, INCARNATION_2),
+                                                unreachableServer(BETA, INCARNATION_1)))))
                 .contains("pair is unreachable", "confirm-off");
-        assertThat(VmExplanation.of(PAIR, Samples.BOTH_UP.view()))
+        assertThat(VmExplanation.of(PAIR, Samples.BOTH_SERVERS_UP.view()))
                 .doesNotContain("pair is unreachable");
         assertThat(VM.upToDateServers()).isEqualTo(Set.of(ALPHA, BETA));
     }

@@ -45,12 +45,12 @@ public final class CommandCodec {
         var out = new WireWriter().u8(VERSION).uuid(request.id());
         switch (request.command()) {
             case Command.Append append -> write(out.u8(APPEND), append);
-            case Command.DeleteTo(var id, var sequenceNr) ->
-                    out.u8(DELETE_TO).text(id).i64(sequenceNr);
-            case Command.SaveSnapshot(var id, var sequenceNr, var timestamp, var bytes) ->
-                    out.u8(SAVE_SNAPSHOT).text(id).i64(sequenceNr).i64(timestamp).bytes(bytes);
-            case Command.DeleteSnapshots(var id, var range) ->
-                    write(out.u8(DELETE_SNAPSHOTS).text(id), range);
+            case Command.DeleteTo(var persistenceId, var sequenceNr) ->
+                    out.u8(DELETE_TO).text(persistenceId).i64(sequenceNr);
+            case Command.SaveSnapshot(var persistenceId, var sequenceNr, var timestamp, var bytes) ->
+                    out.u8(SAVE_SNAPSHOT).text(persistenceId).i64(sequenceNr).i64(timestamp).bytes(bytes);
+            case Command.DeleteSnapshots(var persistenceId, var range) ->
+                    write(out.u8(DELETE_SNAPSHOTS).text(persistenceId), range);
             case Command.RecordBoot(var node, var runId) ->
                     out.u8(RECORD_BOOT).text(node).uuid(runId);
             case Command.FoundCluster(var node, var runId, var requireAllVoters) ->

@@ -7,7 +7,7 @@ import dev.belay.persistence.raft.codec.WireReader.MalformedException;
  * compatible only across the two versions that a cluster can run at once.
  */
 public final class QueryCodec {
-    private static final int VERSION = 1;
+    private static final int FORMAT_VERSION = 1;
 
     private static final int EVENTS = 1;
     private static final int HIGHEST_SEQUENCE_NR = 2;
@@ -20,13 +20,13 @@ public final class QueryCodec {
     private QueryCodec() {}
 
     public static byte[] encode(Query query) {
-        var out = new WireWriter().u8(VERSION);
+        var out = new WireWriter().u8(FORMAT_VERSION);
         switch (query) {
-            case Query.Events(var id, var from, var to, var maxEvents, var maxBytes) ->
-                    out.u8(EVENTS).text(id).i64(from).i64(to).i32(maxEvents).i32(maxBytes);
-            case Query.HighestSequenceNr(var id) -> out.u8(HIGHEST_SEQUENCE_NR).text(id);
-            case Query.LoadSnapshot(var id, var range) ->
-                    CommandCodec.write(out.u8(LOAD_SNAPSHOT).text(id), range);
+            case Query.Events(var persistenceId, var from, var to, var maxEvents, var maxBytes) ->
+                    out.u8(EVENTS).text(persistenceId).i64(from).i64(to).i32(maxEvents).i32(maxBytes);
+            case Query.HighestSequenceNr(var persistenceId) -> out.u8(HIGHEST_SEQUENCE_NR).text(persistenceId);
+            case Query.LoadSnapshot(var persistenceId, var range) ->
+                    CommandCodec.write(out.u8(LOAD_SNAPSHOT).text(persistenceId), range);
             case Query.RenewLease(var server, var incarnation) ->
                     out.u8(RENEW_LEASE).text(server).i64(incarnation);
             case Query.History(var from, var maxEvents, var maxBytes) ->
@@ -40,8 +40,8 @@ public final class QueryCodec {
     public static Query decode(byte[] bytes) {
         var in = new WireReader(bytes);
         int version = in.u8();
-        if (version != VERSION) {
-            throw new MalformedException("Expected version " + VERSION + ", but got " + version);
+        if (version != FORMAT_VERSION) {
+            throw new MalformedException("Expected version " + FORMAT_VERSION + ", but got " + version);
         }
         int code = in.u8();
         Query query =

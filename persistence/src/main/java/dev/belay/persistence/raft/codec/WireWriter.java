@@ -9,8 +9,8 @@ import java.util.UUID;
 
 /** Writes a message field by field, in the form that {@link WireReader} reads. */
 public final class WireWriter {
-    private final ByteArrayOutputStream bytes = new ByteArrayOutputStream(256);
-    private final DataOutputStream out = new DataOutputStream(bytes);
+    private final ByteArrayOutputStream buffer = new ByteArrayOutputStream(256);
+    private final DataOutputStream out = new DataOutputStream(buffer);
 
     private interface WriteAction {
         void run() throws IOException;
@@ -59,6 +59,6 @@ public final class WireWriter {
     }
 
     public byte[] toBytes() {
-        return bytes.toByteArray();
+        return buffer.toByteArray();
     }
 }

@@ -23,13 +23,13 @@ final class EventTable {
         this.store = store;
     }
 
-    private record Entity(long highestSequenceNr, long deletedTo) {
-        static Entity of(byte @Nullable [] bytes) {
+    private record EntityRow(long highestSequenceNr, long deletedTo) {
+        static EntityRow of(byte @Nullable [] bytes) {
             if (bytes == null) {
-                return new Entity(0, 0);
+                return new EntityRow(0, 0);
             }
             var in = new WireReader(bytes);
-            return new Entity(in.i64(), in.i64());
+            return new EntityRow(in.i64(), in.i64());
         }
 
         byte[] toBytes() {
@@ -37,8 +37,8 @@ final class EventTable {
         }
     }
 
-    private Entity entity(String persistenceId) {
-        return Entity.of(store.map(Table.ENTITIES).get(persistenceId));
+    private EntityRow entity(String persistenceId) {
+        return EntityRow.of(store.map(Table.ENTITIES).get(persistenceId));
     }
 
     long highestSequenceNr(String persistenceId) {
@@ -50,7 +50,7 @@ final class EventTable {
     }
 
     /** Returns the rejection if the events cannot be stored. */
-    Optional<JournalReply> validate(Command.Append append) {
+    Optional<JournalReply> findRejection(Command.Append append) {
         var id = append.persistenceId();
         if (append.events().isEmpty() || id.indexOf('\0') >= 0 || id.length() > MAX_ID_LENGTH) {
             return Optional.of(
@@ -77,13 +77,13 @@ final class EventTable {
 
     void append(Command.Append append) {
         var events = store.map(Table.EVENTS);
-        var order = store.map(Table.ORDER);
+        var history = store.map(Table.ORDER);
         long offset = newestOffset();
         for (var event : append.events()) {
-            var key = Table.key(append.persistenceId(), event.sequenceNr());
+            var key = Table.entityKey(append.persistenceId(), event.sequenceNr());
             if (append.inHistory()) {
                 offset++;
-                order.put(
+                history.put(
                         Table.key(offset),
                         new WireWriter()
                                 .text(append.persistenceId())
@@ -99,7 +99,7 @@ final class EventTable {
         }
         store.setCounter(NEWEST_OFFSET_KEY, offset);
         var deletedTo = entity(append.persistenceId()).deletedTo();
-        var entity = new Entity(append.events().getLast().sequenceNr(), deletedTo);
+        var entity = new EntityRow(append.events().getLast().sequenceNr(), deletedTo);
         store.map(Table.ENTITIES).put(append.persistenceId(), entity.toBytes());
     }
 
@@ -110,8 +110,8 @@ final class EventTable {
             return;
         }
         var events = store.map(Table.EVENTS);
-        var lastKey = Table.key(persistenceId, to);
-        var key = events.ceilingKey(Table.key(persistenceId, 0));
+        var lastKey = Table.entityKey(persistenceId, to);
+        var key = events.ceilingKey(Table.entityKey(persistenceId, 0));
         while (key != null && key.compareTo(lastKey) <= 0) {
             var removedRow = events.remove(key);
             long offset = removedRow == null ? 0 : new WireReader(removedRow).i64();
@@ -121,7 +121,7 @@ final class EventTable {
             key = events.higherKey(key);
         }
         store.map(Table.ENTITIES)
-                .put(persistenceId, new Entity(entity.highestSequenceNr(), to).toBytes());
+                .put(persistenceId, new EntityRow(entity.highestSequenceNr(), to).toBytes());
     }
 
     List<StoredEvent> read(Query.Events query) {
@@ -130,8 +130,8 @@ final class EventTable {
             return results;
         }
         var events = store.map(Table.EVENTS);
-        var lastKey = Table.key(query.persistenceId(), query.to());
-        var cursor = events.cursor(Table.key(query.persistenceId(), Math.max(0, query.from())));
+        var lastKey = Table.entityKey(query.persistenceId(), query.to());
+        var cursor = events.cursor(Table.entityKey(query.persistenceId(), Math.max(0, query.from())));
         int totalBytes = 0;
         while (results.size() < query.maxEvents()
                 && totalBytes < query.maxBytes()
@@ -150,10 +150,10 @@ final class EventTable {
     private static StoredEvent decodeEvent(String key, byte[] row) {
         var in = new WireReader(row);
         in.i64();
-        return new StoredEvent(Table.sequenceNr(key), in.remainingBytes());
+        return new StoredEvent(Table.parseSequenceNr(key), in.remainingBytes());
     }
 
-    List<HistoryEntry> history(Query.History query) {
+    List<HistoryEntry> readHistory(Query.History query) {
         var results = new ArrayList<HistoryEntry>();
         var cursor = store.map(Table.ORDER).cursor(Table.key(Math.max(0, query.from())));
         int totalBytes = 0;
@@ -163,7 +163,7 @@ final class EventTable {
             long offset = Table.parseKey(cursor.next());
             var in = new WireReader(cursor.getValue());
             var persistenceId = in.text();
-            var key = Table.key(persistenceId, in.i64());
+            var key = Table.entityKey(persistenceId, in.i64());
             var row = store.map(Table.EVENTS).get(key);
             if (row != null) {
                 var event = decodeEvent(key, row);

@@ -22,7 +22,7 @@ import java.util.function.Supplier;
  */
 final class FormationTable {
     private static final String GENERATION_KEY = "generation";
-    private static final int MAX_EARLIER_RUNS = 8;
+    private static final int MAX_EARLIER_RUN_IDS = 8;
 
     private enum Phase {
         BOOTED,
@@ -65,14 +65,14 @@ final class FormationTable {
             return;
         }
         var earlierRunIds = latestProcess.map(FormationTable::recentRunIds).orElse(List.of());
-        put(node, new NodeProcess(runId, Phase.BOOTED, generation(), earlierRunIds));
+        saveProcess(node, new NodeProcess(runId, Phase.BOOTED, generation(), earlierRunIds));
     }
 
     private static List<UUID> recentRunIds(NodeProcess process) {
-        var runs = new ArrayList<UUID>();
-        runs.add(process.runId());
-        runs.addAll(process.earlierRunIds());
-        return runs.subList(0, Math.min(MAX_EARLIER_RUNS, runs.size()));
+        var runIds = new ArrayList<UUID>();
+        runIds.add(process.runId());
+        runIds.addAll(process.earlierRunIds());
+        return runIds.subList(0, Math.min(MAX_EARLIER_RUN_IDS, runIds.size()));
     }
 
     JournalReply requestFounding(String node, UUID runId, boolean requireAllVoters) {
@@ -108,7 +108,7 @@ final class FormationTable {
         }
         long nextGeneration = generation() + 1;
         store.setCounter(GENERATION_KEY, nextGeneration);
-        put(
+        saveProcess(
                 node,
                 new NodeProcess(
                         process.runId(), Phase.FOUNDED, nextGeneration, process.earlierRunIds()));
@@ -126,7 +126,7 @@ final class FormationTable {
         findProcess(node)
                 .filter(process -> process.runId().equals(runId))
                 .ifPresent(process ->
-                        put(
+                        saveProcess(
                                 node,
                                 new NodeProcess(
                                         runId,
@@ -145,7 +145,7 @@ final class FormationTable {
                 new NodeProcess(in.uuid(), decodePhase(in.u8()), in.i64(), in.list(16, in::uuid)));
     }
 
-    private void put(String node, NodeProcess process) {
+    private void saveProcess(String node, NodeProcess process) {
         var out = new WireWriter().uuid(process.runId()).u8(encodePhase(process.phase()));
         out.i64(process.generation()).i32(process.earlierRunIds().size());
         process.earlierRunIds().forEach(out::uuid);

@@ -15,7 +15,7 @@ public final class JournalLogic {
     private final EventTable events;
     private final SnapshotTable snapshots;
     private final ServerTable servers;
-    private final FormationTable formation;
+    private final FormationTable clusterFormation;
     private final VoterTable voterTable;
     private final RequestTable requests;
     private final VersionTable versionTable;
@@ -30,14 +30,14 @@ public final class JournalLogic {
         snapshots = new SnapshotTable(store);
         servers = new ServerTable(store);
         voterTable = new VoterTable(store);
-        formation =
+        clusterFormation =
                 new FormationTable(
                         store,
                         () ->
                                 voterTable
                                         .voters()
-                                        .<Collection<String>>map(ids ->
-                                                ids.stream().map(VoterIds::nodeName).toList())
+                                        .<Collection<String>>map(raftIds ->
+                                                raftIds.stream().map(VoterIds::nodeName).toList())
                                         .orElse(configuredVoters));
         requests = new RequestTable(store);
         versionTable = new VersionTable(store);
@@ -68,8 +68,8 @@ public final class JournalLogic {
     private JournalReply apply(Command command) {
         return switch (command) {
             case Command.Append append -> append(append);
-            case Command.DeleteTo(var id, var sequenceNr) -> {
-                events.deleteTo(id, sequenceNr);
+            case Command.DeleteTo(var persistenceId, var sequenceNr) -> {
+                events.deleteTo(persistenceId, sequenceNr);
                 yield new JournalReply.Done();
             }
             case Command.SaveSnapshot save -> snapshots.save(save);
@@ -78,13 +78,13 @@ public final class JournalLogic {
                 yield new JournalReply.Done();
             }
             case Command.RecordBoot(var node, var runId) -> {
-                formation.recordBoot(node, runId);
+                clusterFormation.recordBoot(node, runId);
                 yield new JournalReply.Done();
             }
             case Command.FoundCluster(var node, var runId, var requireAllVoters) ->
-                    formation.requestFounding(node, runId, requireAllVoters);
+                    clusterFormation.requestFounding(node, runId, requireAllVoters);
             case Command.RecordJoin(var node, var runId) -> {
-                formation.recordJoin(node, runId);
+                clusterFormation.recordJoin(node, runId);
                 yield new JournalReply.Done();
             }
             case Command.RegisterVoter(var voter) -> {
@@ -100,14 +100,14 @@ public final class JournalLogic {
     }
 
     private JournalReply append(Command.Append append) {
-        var refusal = events.validate(append);
-        if (refusal.isPresent()) {
-            return refusal.get();
+        var rejection = events.findRejection(append);
+        if (rejection.isPresent()) {
+            return rejection.get();
         }
         return switch (servers.check(append.guards())) {
             case ServerTable.Outcome.Refused(var reason) -> new JournalReply.GuardRefused(reason);
             case ServerTable.Outcome.Accepted accepted -> {
-                servers.put(accepted);
+                servers.storeChanges(accepted);
                 events.append(append);
                 yield new JournalReply.Done();
             }
@@ -118,8 +118,8 @@ public final class JournalLogic {
      * Records the voters that are listed in a Raft configuration entry. Used only with dynamic
      * membership.
      */
-    public void setVoters(Collection<String> ids) {
-        voterTable.setVoters(ids);
+    public void setVoters(Collection<String> raftIds) {
+        voterTable.setVoters(raftIds);
     }
 
     public byte[] query(byte[] bytes) {
@@ -135,17 +135,17 @@ public final class JournalLogic {
     public JournalReply query(Query query) {
         return switch (query) {
             case Query.Events read -> new JournalReply.Events(events.read(read));
-            case Query.HighestSequenceNr(var id) ->
-                    new JournalReply.HighestSequenceNr(events.highestSequenceNr(id));
+            case Query.HighestSequenceNr(var persistenceId) ->
+                    new JournalReply.HighestSequenceNr(events.highestSequenceNr(persistenceId));
             case Query.LoadSnapshot load -> snapshots.load(load);
             case Query.RenewLease(var server, var incarnation) ->
-                    new JournalReply.Lease(servers.renew(server, incarnation));
-            case Query.History history -> new JournalReply.History(events.history(history));
+                    new JournalReply.Lease(servers.leaseVerdict(server, incarnation));
+            case Query.History history -> new JournalReply.History(events.readHistory(history));
             case Query.VoterRegistration(var voter) ->
                     new JournalReply.VoterRegistration(voterTable.registration(voter));
             case Query.Status() ->
                     new JournalReply.Status(
-                            events.newestOffset(), formation.generation(), versionTable.version());
+                            events.newestOffset(), clusterFormation.generation(), versionTable.version());
         };
     }
 
@@ -153,11 +153,11 @@ public final class JournalLogic {
         return events.newestOffset();
     }
 
-    public int version() {
+    public int clusterVersion() {
         return versionTable.version();
     }
 
     public long generation() {
-        return formation.generation();
+        return clusterFormation.generation();
     }
 }

@@ -118,28 +118,28 @@ public final class JournalStore implements AutoCloseable {
      * Returns a point-in-time view that can be read while writes continue. The file grows until the
      * view is closed.
      */
-    public View view() {
+    public View openView() {
         return new View();
     }
 
     public final class View implements AutoCloseable {
         private final MVStore.TxCounter usage;
-        private final Map<Table, Entries> entries = new EnumMap<>(Table.class);
+        private final Map<Table, RowIterator> rowsByTable = new EnumMap<>(Table.class);
 
         private View() {
             store.commit();
             usage = store.registerVersionUsage();
             for (var table : Table.values()) {
-                entries.put(table, new Entries(map(table)));
+                rowsByTable.put(table, new RowIterator(map(table)));
             }
         }
 
-        Entries entries(Table table) {
-            var tableEntries = entries.get(table);
-            if (tableEntries == null) {
+        RowIterator rows(Table table) {
+            var rows = rowsByTable.get(table);
+            if (rows == null) {
                 throw new IllegalStateException("Unknown table " + table);
             }
-            return tableEntries;
+            return rows;
         }
 
         @Override
@@ -151,10 +151,10 @@ public final class JournalStore implements AutoCloseable {
     }
 
     /** Iterates over a table's rows in key order, as of the iterator's creation. */
-    static final class Entries implements Iterator<Map.Entry<String, byte[]>> {
+    static final class RowIterator implements Iterator<Map.Entry<String, byte[]>> {
         private final org.h2.mvstore.Cursor<String, byte[]> cursor;
 
-        private Entries(MVMap<String, byte[]> map) {
+        private RowIterator(MVMap<String, byte[]> map) {
             cursor = map.cursor(null, null, false);
         }
 

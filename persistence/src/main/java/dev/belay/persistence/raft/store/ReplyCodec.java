@@ -35,7 +35,7 @@ public final class ReplyCodec {
     private static final int VERSIONED_STATUS = 15;
 
     /** The list index is the wire code, so that the enum's constants can be reordered safely. */
-    private static final List<Verdict> VERDICTS =
+    private static final List<Verdict> LEASE_VERDICTS =
             List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.DOUBTED);
 
     private ReplyCodec() {}
@@ -52,18 +52,18 @@ public final class ReplyCodec {
             case JournalReply.FoundingRefused(var reason) -> out.u8(FOUNDING_REFUSED).text(reason);
             case JournalReply.Events(var events) -> {
                 out.u8(EVENTS).i32(events.size());
-                events.forEach(event -> write(out, event));
+                events.forEach(event -> writeEvent(out, event));
             }
             case JournalReply.HighestSequenceNr(var sequenceNr) ->
                     out.u8(HIGHEST_SEQUENCE_NR).i64(sequenceNr);
             case JournalReply.Snapshot(var sequenceNr, var timestamp, var bytes) ->
                     out.u8(SNAPSHOT).i64(sequenceNr).i64(timestamp).bytes(bytes);
             case JournalReply.NoSnapshot() -> out.u8(NO_SNAPSHOT);
-            case JournalReply.Lease(var verdict) -> out.u8(LEASE).u8(VERDICTS.indexOf(verdict));
+            case JournalReply.Lease(var verdict) -> out.u8(LEASE).u8(LEASE_VERDICTS.indexOf(verdict));
             case JournalReply.History(var entries) -> {
                 out.u8(HISTORY).i32(entries.size());
                 entries.forEach(entry ->
-                        write(out.i64(entry.offset()).text(entry.persistenceId()), entry.event()));
+                        writeEvent(out.i64(entry.offset()).text(entry.persistenceId()), entry.event()));
             }
             case JournalReply.Status(var newestOffset, var generation, var version) -> {
                 boolean isFirstVersion = version == ClusterVersion.FIRST;
@@ -81,7 +81,7 @@ public final class ReplyCodec {
         return out.toBytes();
     }
 
-    private static void write(WireWriter out, StoredEvent event) {
+    private static void writeEvent(WireWriter out, StoredEvent event) {
         out.i64(event.sequenceNr()).bytes(event.bytes());
     }
 
@@ -124,9 +124,9 @@ public final class ReplyCodec {
     }
 
     private static Verdict decodeVerdict(int code) {
-        if (code >= VERDICTS.size()) {
+        if (code >= LEASE_VERDICTS.size()) {
             throw new MalformedException("Unknown verdict " + code);
         }
-        return VERDICTS.get(code);
+        return LEASE_VERDICTS.get(code);
     }
 }

@@ -23,15 +23,15 @@ final class RequestTable {
         return Optional.ofNullable(store.map(Table.REQUESTS).get(requestId.toString()));
     }
 
-    void put(long index, UUID requestId, byte[] reply) {
-        var requests = store.map(Table.REQUESTS);
-        var order = store.map(Table.REQUEST_ORDER);
-        requests.put(requestId.toString(), reply);
-        order.put(Table.key(index), new WireWriter().uuid(requestId).toBytes());
-        if (order.sizeAsLong() > MAX_REQUESTS) {
-            var oldest = order.remove(order.firstKey());
-            if (oldest != null) {
-                requests.remove(new WireReader(oldest).uuid().toString());
+    void put(long logIndex, UUID requestId, byte[] reply) {
+        var repliesByRequestId = store.map(Table.REQUESTS);
+        var requestIdsByIndex = store.map(Table.REQUEST_ORDER);
+        repliesByRequestId.put(requestId.toString(), reply);
+        requestIdsByIndex.put(Table.key(logIndex), new WireWriter().uuid(requestId).toBytes());
+        if (requestIdsByIndex.sizeAsLong() > MAX_REQUESTS) {
+            var oldestId = requestIdsByIndex.remove(requestIdsByIndex.firstKey());
+            if (oldestId != null) {
+                repliesByRequestId.remove(new WireReader(oldestId).uuid().toString());
             }
         }
     }

@@ -31,7 +31,7 @@ final class ServerTable {
     }
 
     /** A server's row, in which 0 stands for no incarnation. */
-    private record Server(long admittedIncarnation, long fencedUpTo, long suspectIncarnation) {
+    private record ServerRow(long admittedIncarnation, long fencedUpTo, long suspectIncarnation) {
         boolean isFenced(long incarnation) {
             return incarnation <= fencedUpTo;
         }
@@ -48,12 +48,12 @@ final class ServerTable {
         record Refused(String reason) implements Outcome {}
     }
 
-    private static Server decode(Optional<byte[]> row) {
-        if (row.isEmpty()) {
-            return new Server(0, 0, 0);
+    private static ServerRow decode(Optional<byte[]> encodedRow) {
+        if (encodedRow.isEmpty()) {
+            return new ServerRow(0, 0, 0);
         }
-        var in = new WireReader(row.get());
-        return new Server(in.i64(), in.i64(), in.hasMore() ? in.i64() : 0);
+        var in = new WireReader(encodedRow.get());
+        return new ServerRow(in.i64(), in.i64(), in.hasMore() ? in.i64() : 0);
     }
 
     /**
@@ -64,90 +64,90 @@ final class ServerTable {
         var changes = new HashMap<String, byte[]>();
         for (var guard : guards) {
             var name = guard.server().value();
-            var row = Optional.ofNullable(changes.get(name)).or(() -> row(name));
-            var server = decode(row);
-            var refusal = findRefusal(guard, server);
+            var encodedRow = Optional.ofNullable(changes.get(name)).or(() -> readRow(name));
+            var serverRow = decode(encodedRow);
+            var refusal = findRefusal(guard, serverRow);
             if (refusal.isPresent()) {
                 return new Outcome.Refused(
                         guard.wireText() + " does not hold: " + name + refusal.get());
             }
-            changes.put(name, toBytes(applyGuard(guard, server)));
+            changes.put(name, encode(applyGuard(guard, serverRow)));
         }
         return new Outcome.Accepted(changes);
     }
 
-    private Optional<byte[]> row(String name) {
+    private Optional<byte[]> readRow(String name) {
         return Optional.ofNullable(store.map(Table.SERVERS).get(name));
     }
 
-    void put(Outcome.Accepted outcome) {
+    void storeChanges(Outcome.Accepted outcome) {
         outcome.changes().forEach(store.map(Table.SERVERS)::put);
     }
 
-    private static Optional<String> findRefusal(JournalGuard guard, Server server) {
+    private static Optional<String> findRefusal(JournalGuard guard, ServerRow serverRow) {
         return switch (guard) {
-            case Grants(var _, var incarnation) when server.isSuspect(incarnation.value()) ->
-                    refusalIfNotCurrent(server, incarnation).or(() -> Optional.of(" is doubted"));
-            case Grants(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
-            case Suspects(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
-            case Trusts(var _, var incarnation) -> refusalIfNotCurrent(server, incarnation);
-            case Admits(var _, var incarnation) when server.isFenced(incarnation.value()) ->
-                    Optional.of(" is fenced up to #" + server.fencedUpTo());
+            case Grants(var _, var incarnation) when serverRow.isSuspect(incarnation.value()) ->
+                    refusalIfNotCurrent(serverRow, incarnation).or(() -> Optional.of(" is doubted"));
+            case Grants(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
+            case Suspects(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
+            case Trusts(var _, var incarnation) -> refusalIfNotCurrent(serverRow, incarnation);
+            case Admits(var _, var incarnation) when serverRow.isFenced(incarnation.value()) ->
+                    Optional.of(" is fenced up to #" + serverRow.fencedUpTo());
             case Admits(var _, var incarnation)
-                    when incarnation.value() <= server.admittedIncarnation() ->
-                    Optional.of(describeAdmitted(server));
+                    when incarnation.value() <= serverRow.admittedIncarnation() ->
+                    Optional.of(describeAdmitted(serverRow));
             case Admits _ -> Optional.empty();
             case Fences _ -> Optional.empty();
         };
     }
 
-    private static Optional<String> refusalIfNotCurrent(Server server, Incarnation incarnation) {
-        if (server.isFenced(incarnation.value())) {
-            return Optional.of(" is fenced up to #" + server.fencedUpTo());
+    private static Optional<String> refusalIfNotCurrent(ServerRow serverRow, Incarnation incarnation) {
+        if (serverRow.isFenced(incarnation.value())) {
+            return Optional.of(" is fenced up to #" + serverRow.fencedUpTo());
         }
-        return incarnation.value() == server.admittedIncarnation()
+        return incarnation.value() == serverRow.admittedIncarnation()
                 ? Optional.empty()
-                : Optional.of(describeAdmitted(server));
+                : Optional.of(describeAdmitted(serverRow));
     }
 
-    private static String describeAdmitted(Server server) {
-        return server.admittedIncarnation() == 0
+    private static String describeAdmitted(ServerRow serverRow) {
+        return serverRow.admittedIncarnation() == 0
                 ? " was never admitted"
-                : "'s newest admitted incarnation is #" + server.admittedIncarnation();
+                : "'s newest admitted incarnation is #" + serverRow.admittedIncarnation();
     }
 
-    private static Server applyGuard(JournalGuard guard, Server server) {
+    private static ServerRow applyGuard(JournalGuard guard, ServerRow serverRow) {
         return switch (guard) {
-            case Grants _ -> server;
+            case Grants _ -> serverRow;
             case Admits(var _, var incarnation) ->
-                    new Server(
-                            incarnation.value(), server.fencedUpTo(), server.suspectIncarnation());
+                    new ServerRow(
+                            incarnation.value(), serverRow.fencedUpTo(), serverRow.suspectIncarnation());
             case Fences(var _, var incarnation) ->
-                    new Server(
-                            server.admittedIncarnation(),
-                            Math.max(server.fencedUpTo(), incarnation.value()),
-                            server.suspectIncarnation());
+                    new ServerRow(
+                            serverRow.admittedIncarnation(),
+                            Math.max(serverRow.fencedUpTo(), incarnation.value()),
+                            serverRow.suspectIncarnation());
             case Suspects(var _, var incarnation) ->
-                    new Server(
-                            server.admittedIncarnation(), server.fencedUpTo(), incarnation.value());
-            case Trusts _ -> new Server(server.admittedIncarnation(), server.fencedUpTo(), 0);
+                    new ServerRow(
+                            serverRow.admittedIncarnation(), serverRow.fencedUpTo(), incarnation.value());
+            case Trusts _ -> new ServerRow(serverRow.admittedIncarnation(), serverRow.fencedUpTo(), 0);
         };
     }
 
-    private static byte[] toBytes(Server server) {
-        var row = new WireWriter().i64(server.admittedIncarnation()).i64(server.fencedUpTo());
-        return (server.suspectIncarnation() == 0 ? row : row.i64(server.suspectIncarnation()))
+    private static byte[] encode(ServerRow serverRow) {
+        var writer = new WireWriter().i64(serverRow.admittedIncarnation()).i64(serverRow.fencedUpTo());
+        return (serverRow.suspectIncarnation() == 0 ? writer : writer.i64(serverRow.suspectIncarnation()))
                 .toBytes();
     }
 
-    Verdict renew(String name, long incarnation) {
-        var server = decode(row(name));
-        if (server.isFenced(incarnation) || incarnation < server.admittedIncarnation()) {
+    Verdict leaseVerdict(String name, long incarnation) {
+        var serverRow = decode(readRow(name));
+        if (serverRow.isFenced(incarnation) || incarnation < serverRow.admittedIncarnation()) {
             return incarnation <= 0 ? Verdict.UNKNOWN : Verdict.FENCED;
         }
-        if (incarnation != server.admittedIncarnation() || incarnation <= 0) {
+        if (incarnation != serverRow.admittedIncarnation() || incarnation <= 0) {
             return Verdict.UNKNOWN;
         }
-        return server.isSuspect(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
+        return serverRow.isSuspect(incarnation) ? Verdict.DOUBTED : Verdict.GRANTED;
     }
 }

@@ -26,49 +26,49 @@ public final class SnapshotExport implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotExport.class);
 
     private static final String PARTIAL_SUFFIX = ".part";
-    private static final Duration RETRY_DELAY_NANOS = Duration.ofSeconds(30);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(30);
 
-    private final SimpleStateMachineStorage snapshots;
+    private final SimpleStateMachineStorage storage;
     private final ExecutorService worker =
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().name("journal-snapshot").daemon().factory());
     private final Consumer<MVStoreException> onCorruption;
     private boolean running;
-    private TimeMark nextAttemptNanos = TimeMark.now();
+    private TimeMark nextAttempt = TimeMark.now();
     private @Nullable SingleFileSnapshotInfo finishedSnapshot;
 
     public SnapshotExport(
-            SimpleStateMachineStorage snapshots, Consumer<MVStoreException> onCorruption) {
-        this.snapshots = snapshots;
+            SimpleStateMachineStorage storage, Consumer<MVStoreException> onCorruption) {
+        this.storage = storage;
         this.onCorruption = onCorruption;
     }
 
-    public synchronized boolean isIdle() {
-        return !running && nextAttemptNanos.hasPassed();
+    public synchronized boolean canStart() {
+        return !running && nextAttempt.hasPassed();
     }
 
     /** Starts writing a snapshot of the view, and closes the view afterward. */
-    public synchronized void start(JournalStore.View view, TermIndex termIndex) {
+    public synchronized void start(JournalStore.View storeView, TermIndex termIndex) {
         running = true;
-        worker.execute(() -> run(view, termIndex));
+        worker.execute(() -> run(storeView, termIndex));
     }
 
     /** Registers a snapshot that has completed since the last call, and returns its Raft index. */
-    public synchronized Optional<Long> takeFinished() {
+    public synchronized Optional<Long> registerFinishedSnapshot() {
         var info = finishedSnapshot;
         finishedSnapshot = null;
         // Installing a snapshot from the leader replaces the directory, which deletes this file.
         if (info == null || !Files.exists(info.getFile().getPath())) {
             return Optional.empty();
         }
-        snapshots.updateLatestSnapshot(info);
+        storage.updateLatestSnapshot(info);
         return Optional.of(info.getIndex());
     }
 
-    private void run(JournalStore.View view, TermIndex termIndex) {
+    private void run(JournalStore.View storeView, TermIndex termIndex) {
         Optional<SingleFileSnapshotInfo> snapshot = Optional.empty();
-        try (view) {
-            snapshot = Optional.of(write(view, termIndex));
+        try (storeView) {
+            snapshot = Optional.of(write(storeView, termIndex));
         } catch (MVStoreException e) {
             onCorruption.accept(e);
         } catch (IOException | RuntimeException e) {
@@ -79,28 +79,28 @@ public final class SnapshotExport implements AutoCloseable {
             running = false;
             // Back off after a failure, because retrying after every entry is pointless on a full
             // disk.
-            nextAttemptNanos =
-                    TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY_NANOS);
+            nextAttempt =
+                    TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
         }
     }
 
-    private SingleFileSnapshotInfo write(JournalStore.View view, TermIndex termIndex)
+    private SingleFileSnapshotInfo write(JournalStore.View storeView, TermIndex termIndex)
             throws IOException {
-        var target = snapshots.getSnapshotFile(termIndex.getTerm(), termIndex.getIndex());
+        var target = storage.getSnapshotFile(termIndex.getTerm(), termIndex.getIndex());
         var partialFile = Path.of(target.getPath() + PARTIAL_SUFFIX);
         deletePartialFiles(partialFile.resolveSibling("."));
         try {
-            SnapshotFile.write(view, partialFile);
+            SnapshotFile.write(storeView, partialFile);
             // Write the checksum before renaming the file. Otherwise a crash could leave a snapshot
             // without a checksum, which Ratis would use unverified.
-            var digest = MD5FileUtil.computeMd5ForFile(partialFile.toFile());
-            MD5FileUtil.saveMD5File(target, digest);
+            var checksum = MD5FileUtil.computeMd5ForFile(partialFile.toFile());
+            MD5FileUtil.saveMD5File(target, checksum);
             Files.move(
                     partialFile,
                     target.toPath(),
                     StandardCopyOption.ATOMIC_MOVE,
                     StandardCopyOption.REPLACE_EXISTING);
-            return new SingleFileSnapshotInfo(new FileInfo(target.toPath(), digest), termIndex);
+            return new SingleFileSnapshotInfo(new FileInfo(target.toPath(), checksum), termIndex);
         } catch (IOException | RuntimeException e) {
             // Free the space, because the disk may be full.
             Files.deleteIfExists(partialFile);

@@ -31,7 +31,7 @@ public final class SnapshotFile {
             out.writeInt(Table.values().length);
             for (var table : Table.values()) {
                 out.writeUTF(table.mapName());
-                var rows = view.entries(table);
+                var rows = view.rows(table);
                 while (rows.hasNext()) {
                     var row = rows.next();
                     out.writeBoolean(true);
@@ -47,19 +47,19 @@ public final class SnapshotFile {
     }
 
     /** Atomically replaces the store with the contents of a snapshot file. */
-    public static void restore(Path snapshot, Path store) throws IOException {
-        var newStore = store.resolveSibling(store.getFileName() + ".new");
-        Files.deleteIfExists(newStore);
+    public static void restore(Path snapshot, Path storeFile) throws IOException {
+        var newStoreFile = storeFile.resolveSibling(storeFile.getFileName() + ".new");
+        Files.deleteIfExists(newStoreFile);
         try (var in =
                         new DataInputStream(
                                 new BufferedInputStream(Files.newInputStream(snapshot), 1 << 16));
-                var target = JournalStore.open(newStore)) {
+                var target = JournalStore.open(newStoreFile)) {
             read(in, target);
             target.sync();
         }
         Files.move(
-                newStore,
-                store,
+                newStoreFile,
+                storeFile,
                 StandardCopyOption.ATOMIC_MOVE,
                 StandardCopyOption.REPLACE_EXISTING);
     }
@@ -69,13 +69,13 @@ public final class SnapshotFile {
         if (magic != MAGIC) {
             throw new IOException("Not a cluster log snapshot: the file starts with " + magic);
         }
-        for (int tables = in.readInt(); tables > 0; tables--) {
+        for (int remainingTables = in.readInt(); remainingTables > 0; remainingTables--) {
             var table = findTable(in.readUTF());
-            for (int rows = 1; in.readBoolean(); rows++) {
+            for (int rowCount = 1; in.readBoolean(); rowCount++) {
                 var key = in.readUTF();
                 var value = in.readNBytes(in.readInt());
                 target.map(table).put(key, value);
-                if (rows % ROWS_PER_COMMIT == 0) {
+                if (rowCount % ROWS_PER_COMMIT == 0) {
                     target.commit();
                 }
             }

@@ -16,26 +16,26 @@ final class SnapshotTable {
         this.store = store;
     }
 
-    JournalReply save(Command.SaveSnapshot save) {
-        if (save.sequenceNr() < 0 || save.persistenceId().indexOf('\0') >= 0) {
+    JournalReply save(Command.SaveSnapshot command) {
+        if (command.sequenceNr() < 0 || command.persistenceId().indexOf('\0') >= 0) {
             return new JournalReply.Malformed(
                     "Expected a sequence number from 0, and an id without NUL");
         }
         store.map(Table.SNAPSHOTS)
                 .put(
-                        Table.key(save.persistenceId(), save.sequenceNr()),
+                        Table.entityKey(command.persistenceId(), command.sequenceNr()),
                         new WireWriter()
-                                .i64(save.timestamp())
-                                .remainingBytes(save.bytes())
+                                .i64(command.timestamp())
+                                .remainingBytes(command.bytes())
                                 .toBytes());
         return new JournalReply.Done();
     }
 
-    void delete(Command.DeleteSnapshots delete) {
+    void delete(Command.DeleteSnapshots command) {
         var map = store.map(Table.SNAPSHOTS);
-        var key = floorKey(delete.persistenceId(), delete.range());
-        while (key != null && isAtOrAboveMinKey(key, delete.persistenceId(), delete.range())) {
-            if (matches(key, delete.range())) {
+        var key = newestCandidateKey(command.persistenceId(), command.range());
+        while (key != null && isAtOrAboveMinKey(key, command.persistenceId(), command.range())) {
+            if (isInRange(key, command.range())) {
                 map.remove(key);
             }
             key = map.lowerKey(key);
@@ -43,36 +43,36 @@ final class SnapshotTable {
     }
 
     /** Returns the newest snapshot in the range. */
-    JournalReply load(Query.LoadSnapshot load) {
+    JournalReply load(Query.LoadSnapshot query) {
         var map = store.map(Table.SNAPSHOTS);
-        var key = floorKey(load.persistenceId(), load.range());
-        while (key != null && isAtOrAboveMinKey(key, load.persistenceId(), load.range())) {
-            if (matches(key, load.range())) {
-                var in = row(key);
+        var key = newestCandidateKey(query.persistenceId(), query.range());
+        while (key != null && isAtOrAboveMinKey(key, query.persistenceId(), query.range())) {
+            if (isInRange(key, query.range())) {
+                var in = readerFor(key);
                 return new JournalReply.Snapshot(
-                        Table.sequenceNr(key), in.i64(), in.remainingBytes());
+                        Table.parseSequenceNr(key), in.i64(), in.remainingBytes());
             }
             key = map.lowerKey(key);
         }
         return new JournalReply.NoSnapshot();
     }
 
-    private @Nullable String floorKey(String persistenceId, SnapshotRange range) {
+    private @Nullable String newestCandidateKey(String persistenceId, SnapshotRange range) {
         return store.map(Table.SNAPSHOTS)
-                .floorKey(Table.key(persistenceId, Math.max(0, range.maxSequenceNr())));
+                .floorKey(Table.entityKey(persistenceId, Math.max(0, range.maxSequenceNr())));
     }
 
     private static boolean isAtOrAboveMinKey(
             String key, String persistenceId, SnapshotRange range) {
-        return key.compareTo(Table.key(persistenceId, Math.max(0, range.minSequenceNr()))) >= 0;
+        return key.compareTo(Table.entityKey(persistenceId, Math.max(0, range.minSequenceNr()))) >= 0;
     }
 
-    private boolean matches(String key, SnapshotRange range) {
-        var timestamp = row(key).i64();
-        return range.contains(Table.sequenceNr(key), timestamp);
+    private boolean isInRange(String key, SnapshotRange range) {
+        var timestamp = readerFor(key).i64();
+        return range.contains(Table.parseSequenceNr(key), timestamp);
     }
 
-    private WireReader row(String key) {
+    private WireReader readerFor(String key) {
         return new WireReader(Objects.requireNonNull(store.map(Table.SNAPSHOTS).get(key)));
     }
 }

@@ -22,15 +22,15 @@ import org.slf4j.LoggerFactory;
  */
 public final class StoreDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
-    private static final Path BOOT_ID = Path.of("/proc/sys/kernel/random/boot_id");
+    private static final Path BOOT_ID_FILE = Path.of("/proc/sys/kernel/random/boot_id");
 
     private final Path directory;
-    private final Path file;
+    private final Path storeFile;
     private final Path openMarker;
 
     public StoreDirectory(Path directory) {
         this.directory = directory;
-        file = directory.resolve("journal.mv");
+        storeFile = directory.resolve("journal.mv");
         openMarker = directory.resolve("opened-at-boot");
     }
 
@@ -47,7 +47,7 @@ public final class StoreDirectory {
         if (snapshot.isPresent() && appliedIndex(store) < snapshot.get().getIndex()) {
             store.close();
             restore(snapshot.get());
-            store = JournalStore.open(file);
+            store = JournalStore.open(storeFile);
         }
         return store;
     }
@@ -58,20 +58,20 @@ public final class StoreDirectory {
 
     private JournalStore openOrRecreate() throws IOException {
         try {
-            return JournalStore.open(file);
+            return JournalStore.open(storeFile);
         } catch (MVStoreException | IllegalStateException e) {
             discard("cannot open the file: " + e.getMessage());
-            return JournalStore.open(file);
+            return JournalStore.open(storeFile);
         }
     }
 
     private void restore(SingleFileSnapshotInfo snapshot) throws IOException {
-        var path = snapshot.getFile().getPath();
-        LOG.info("Rebuilding the cluster log store from {}", path);
+        var snapshotFile = snapshot.getFile().getPath();
+        LOG.info("Rebuilding the cluster log store from {}", snapshotFile);
         // Recompute the checksum, because after a restart the cached value comes from the MD5 file
         // itself.
-        MD5FileUtil.verifySavedMD5(path.toFile(), MD5FileUtil.computeMd5ForFile(path.toFile()));
-        SnapshotFile.restore(path, file);
+        MD5FileUtil.verifySavedMD5(snapshotFile.toFile(), MD5FileUtil.computeMd5ForFile(snapshotFile.toFile()));
+        SnapshotFile.restore(snapshotFile, storeFile);
     }
 
     /** Records that the store was synced and closed, so that it can be reused after a reboot. */
@@ -81,19 +81,19 @@ public final class StoreDirectory {
 
     /** Moves the store aside for inspection. The next {@link #open} creates a new store. */
     public void discard(String reason) throws IOException {
-        if (Files.exists(file)) {
-            LOG.warn("Moving cluster log store {} aside: {}", file, reason);
+        if (Files.exists(storeFile)) {
+            LOG.warn("Moving cluster log store {} aside: {}", storeFile, reason);
             Files.move(
-                    file,
-                    file.resolveSibling("journal.mv.damaged"),
+                    storeFile,
+                    storeFile.resolveSibling("journal.mv.damaged"),
                     StandardCopyOption.REPLACE_EXISTING);
         }
     }
 
     /** Returns an ID that changes with every boot, or a random ID if the OS provides none. */
     private static String bootId() throws IOException {
-        return Files.exists(BOOT_ID)
-                ? Files.readString(BOOT_ID).strip()
+        return Files.exists(BOOT_ID_FILE)
+                ? Files.readString(BOOT_ID_FILE).strip()
                 : java.util.UUID.randomUUID().toString();
     }
 }

@@ -55,11 +55,11 @@ enum Table {
      * Returns the key of an entity's event or snapshot. Persistence IDs never contain the NUL
      * separator.
      */
-    static String key(String persistenceId, long number) {
+    static String entityKey(String persistenceId, long number) {
         return persistenceId + '\0' + key(number);
     }
 
-    static long sequenceNr(String key) {
+    static long parseSequenceNr(String key) {
         return parseKey(key.substring(key.length() - 16));
     }
 }

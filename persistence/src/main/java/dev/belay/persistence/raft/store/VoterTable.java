@@ -16,7 +16,7 @@ public final class VoterTable {
         /** The voter has never participated, so it cannot have lost any data. */
         NONE,
         /** The voter has taken part in the journal, so the cluster relies on its data. */
-        TAKEN,
+        PARTICIPATED,
         /** The voter has participated, but was removed and may start over with an empty log. */
         READMITTED
     }
@@ -68,7 +68,7 @@ public final class VoterTable {
     }
 
     void register(String voter) {
-        setParticipation(voter, Participation.TAKEN);
+        setParticipation(voter, Participation.PARTICIPATED);
     }
 
     /** Allows a voter to start over. Has no effect on a voter that has never participated. */
@@ -90,7 +90,7 @@ public final class VoterTable {
     private static int encode(Participation participation) {
         return switch (participation) {
             case NONE -> 0;
-            case TAKEN -> 1;
+            case PARTICIPATED -> 1;
             case READMITTED -> 2;
         };
     }
@@ -98,7 +98,7 @@ public final class VoterTable {
     private static Participation decode(int code) {
         return switch (code) {
             case 0 -> Participation.NONE;
-            case 1 -> Participation.TAKEN;
+            case 1 -> Participation.PARTICIPATED;
             case 2 -> Participation.READMITTED;
             default -> throw new MalformedException("Unknown voter participation code " + code);
         };

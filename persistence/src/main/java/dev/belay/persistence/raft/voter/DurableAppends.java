@@ -54,7 +54,7 @@ final class DurableAppends {
      */
     private CompletableFuture<?> allAppendsDone = CompletableFuture.completedFuture(true);
 
-    private final Set<CompletableFuture<AppendEntriesReplyProto>> pendingResponses =
+    private final Set<CompletableFuture<AppendEntriesReplyProto>> pendingReplies =
             ConcurrentHashMap.newKeySet();
 
     DurableAppends(Voter voter) {
@@ -69,9 +69,9 @@ final class DurableAppends {
      * @param term the leader's term
      */
     CompletableFuture<AppendEntriesReplyProto> append(long term, Append append) throws IOException {
-        var response = new CompletableFuture<AppendEntriesReplyProto>();
-        pendingResponses.add(response);
-        response.whenComplete((_, _) -> pendingResponses.remove(response));
+        var durableReply = new CompletableFuture<AppendEntriesReplyProto>();
+        pendingReplies.add(durableReply);
+        durableReply.whenComplete((_, _) -> pendingReplies.remove(durableReply));
         appendLock.lock();
         try {
             var previousAppends = allAppendsDone;
@@ -83,18 +83,18 @@ final class DurableAppends {
                     .thenApplyAsync(reply -> awaitDurable(term, reply), executor)
                     .whenComplete((reply, failure) -> {
                         if (failure != null) {
-                            response.completeExceptionally(failure);
+                            durableReply.completeExceptionally(failure);
                         } else {
-                            response.complete(reply);
+                            durableReply.complete(reply);
                         }
                     });
         } catch (IOException | RuntimeException e) {
-            response.completeExceptionally(e);
+            durableReply.completeExceptionally(e);
             throw e;
         } finally {
             appendLock.unlock();
         }
-        return response;
+        return durableReply;
     }
 
     /** An action that must not run while an append is being added to the log. */
@@ -118,7 +118,7 @@ final class DurableAppends {
     void failPending() {
         allAppendsDone = CompletableFuture.completedFuture(true);
         var cause = new IOException("The log was replaced by a snapshot");
-        pendingResponses.forEach(response -> response.completeExceptionally(cause));
+        pendingReplies.forEach(reply -> reply.completeExceptionally(cause));
     }
 
     private AppendEntriesReplyProto awaitDurable(long term, AppendEntriesReplyProto reply) {

@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides whether a Raft voter may vote after starting with an empty directory. The check asks the
- * other voters whether this voter has taken part before ({@link Participation#TAKEN}). If so, it
+ * other voters whether this voter has taken part before ({@link Participation#PARTICIPATED}). If so, it
  * has lost entries that it acknowledged, and could help elect a leader that also lacks them.
  *
  * <p>Each peer's response reflects only the entries that the peer has applied. After a restart, its
@@ -61,7 +61,7 @@ public final class EmptyVoterCheck {
      * has acknowledged nothing since it started. Using the current end of the log would not work,
      * because it always stays ahead of the applied index in a busy cluster.
      */
-    private final Map<RaftPeerId, Long> minLastLogIndexes = new ConcurrentHashMap<>();
+    private final Map<RaftPeerId, Long> requiredAppliedIndexes = new ConcurrentHashMap<>();
 
     private boolean hasLoggedWait;
     private final CompletableFuture<Participation> result = new CompletableFuture<>();
@@ -80,7 +80,7 @@ public final class EmptyVoterCheck {
 
     private void poll() {
         boolean timedOut = startTime.isOlderThan(RESPONSE_TIMEOUT);
-        decide(client.voters().size(), reports.values(), timedOut).ifPresent(result::complete);
+        decide(client.votersToContact().size(), reports.values(), timedOut).ifPresent(result::complete);
         if (!result.isDone()) {
             if (timedOut && !hasLoggedWait) {
                 // This is normal while the machines of a new cluster are started one by one.
@@ -114,7 +114,7 @@ public final class EmptyVoterCheck {
         if (count(reports, Completeness.NOTHING_STORED, Completeness.WHOLE) >= requiredReports) {
             return Optional.of(participation);
         }
-        return timedOut && isSafeToGuess(participation, reports, majority)
+        return timedOut && isSafeWithoutMoreReports(participation, reports, majority)
                 ? Optional.of(participation)
                 : Optional.empty();
     }
@@ -126,10 +126,10 @@ public final class EmptyVoterCheck {
                 .count();
     }
 
-    private static boolean isSafeToGuess(
+    private static boolean isSafeWithoutMoreReports(
             Participation participation, Collection<PeerReport> reports, int majority) {
         return switch (participation) {
-            case TAKEN -> true;
+            case PARTICIPATED -> true;
             // Proceed only if a majority of the voters have empty logs, which indicates a new
             // cluster. In an existing cluster, an unreachable voter may have newer entries.
             case NONE -> count(reports, Completeness.NOTHING_STORED) >= majority - 1;
@@ -162,8 +162,8 @@ public final class EmptyVoterCheck {
                 instanceof JournalReply.VoterRegistration(var registration))) {
             throw new MalformedException("Unexpected response to a participation query");
         }
-        long lastLogIndex = minLastLogIndexes.merge(peer, response.lastLogIndex(), Math::min);
-        return new PeerReport(registration, completeness(response.appliedIndex(), lastLogIndex));
+        long requiredIndex = requiredAppliedIndexes.merge(peer, response.lastLogIndex(), Math::min);
+        return new PeerReport(registration, completeness(response.appliedIndex(), requiredIndex));
     }
 
     /** Classifies a peer's copy. A negative last log index means that the log is empty. */

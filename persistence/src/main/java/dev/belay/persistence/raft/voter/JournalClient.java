@@ -42,13 +42,13 @@ public final class JournalClient implements AutoCloseable {
     private final RaftClient ratisClient;
     private final Optional<VoterPeer> localVoter;
     private final RaftPeerId self;
-    private final VoterConfiguration configuredVoters;
+    private final VoterConfiguration votersFromSettings;
 
     /** The latest Raft configuration that this node has received. */
-    private volatile VoterConfiguration configuration;
+    private volatile VoterConfiguration latestConfiguration;
 
     /** The voters to contact: those in the settings and those in the latest configuration. */
-    private volatile List<RaftPeerId> voters;
+    private volatile List<RaftPeerId> votersToContact;
 
     private final JournalSettings settings;
     private final AtomicLong callIds = new AtomicLong();
@@ -67,7 +67,7 @@ public final class JournalClient implements AutoCloseable {
     private volatile @Nullable RaftPeerId leader;
 
     /** The latest term for which a voter has reported a leader. */
-    private volatile long leaderTerm;
+    private volatile long reportedLeaderTerm;
 
     private volatile long lastQuorumContactNanos = System.nanoTime() - Duration.ofDays(1).toNanos();
 
@@ -77,9 +77,9 @@ public final class JournalClient implements AutoCloseable {
         timer.setRemoveOnCancelPolicy(true);
         var group = RatisConfig.group(settings);
         self = RaftPeerId.valueOf(settings.node());
-        configuredVoters = VoterConfiguration.of(settings.voters());
-        configuration = configuredVoters;
-        voters = mergeVoterIds(configuredVoters);
+        votersFromSettings = VoterConfiguration.of(settings.voters());
+        latestConfiguration = votersFromSettings;
+        votersToContact = mergeVoterIds(votersFromSettings);
         ratisClient =
                 RaftClient.newBuilder()
                         .setRaftGroup(group)
@@ -99,7 +99,7 @@ public final class JournalClient implements AutoCloseable {
                             "Write too large: the limit is %d bytes, got %d"
                                     .formatted(RatisConfig.MAX_COMMAND_BYTES, command.length)));
         }
-        return sendToLeader(VoterRequestHandler.write(command));
+        return sendToLeader(VoterRequestHandler.encodeWrite(command));
     }
 
     /**
@@ -166,15 +166,15 @@ public final class JournalClient implements AutoCloseable {
      *
      * @param failedVoter the voter whose attempt has just failed, or null for the first attempt
      */
-    RaftPeerId chooseTarget(@Nullable RaftPeerId failedVoter) {
-        var currentLeader = knownLeader();
+    RaftPeerId chooseTargetOtherThan(@Nullable RaftPeerId failedVoter) {
+        var currentLeader = leaderUnlessStalled();
         if (currentLeader != null && !currentLeader.equals(failedVoter)) {
             return currentLeader;
         }
         if (failedVoter == null) {
-            return localVoter.isPresent() ? self : voters.getFirst();
+            return localVoter.isPresent() ? self : votersToContact.getFirst();
         }
-        var candidates = voters;
+        var candidates = votersToContact;
         return candidates.get((candidates.indexOf(failedVoter) + 1) % candidates.size());
     }
 
@@ -182,7 +182,7 @@ public final class JournalClient implements AutoCloseable {
      * Returns the last known leader, or null if that is the local voter and its disk is stalled. A
      * stalled leader does not notice when it is replaced.
      */
-    private @Nullable RaftPeerId knownLeader() {
+    private @Nullable RaftPeerId leaderUnlessStalled() {
         boolean isStalled = localVoter.map(VoterPeer::isDiskStalled).orElse(false);
         return isStalled && self.equals(leader) ? null : leader;
     }
@@ -193,10 +193,10 @@ public final class JournalClient implements AutoCloseable {
      * through the voters instead would waste a timeout on the previous, failed leader.
      */
     RaftPeerId chooseTargetAfterRefusal(RaftPeerId refusingVoter) {
-        var currentLeader = knownLeader();
+        var currentLeader = leaderUnlessStalled();
         return localVoter.isPresent() && currentLeader != null
                 ? currentLeader
-                : chooseTarget(refusingVoter);
+                : chooseTargetOtherThan(refusingVoter);
     }
 
     /**
@@ -213,16 +213,16 @@ public final class JournalClient implements AutoCloseable {
 
     /** Sends a query to one voter, without retries. */
     CompletableFuture<ReadResult> queryVoter(RaftPeerId voter, byte[] query) {
-        return requestRead(voter, ReadWithVotersCodec.encodeRequest(query))
+        return requestRead(voter, ReadWithVotersCodec.wrapQuery(query))
                 .thenCompose(read -> {
                     if (read.leaderTerm() == 0) {
                         return CompletableFuture.completedFuture(
-                                readResult(read, configuredVoters));
+                                readResult(read, votersFromSettings));
                     }
-                    var decoded = ReadWithVotersCodec.decodeResponse(read.reply());
+                    var decoded = ReadWithVotersCodec.unwrapReply(read.reply());
                     if (decoded.voters().isEmpty()) {
                         return requestRead(voter, query)
-                                .thenApply(plainRead -> readResult(plainRead, configuredVoters));
+                                .thenApply(plainRead -> readResult(plainRead, votersFromSettings));
                     }
                     var leaderConfiguration = decoded.voters().get();
                     updateConfiguration(leaderConfiguration);
@@ -241,7 +241,7 @@ public final class JournalClient implements AutoCloseable {
     }
 
     private CompletableFuture<VoterResponse.Read> requestRead(RaftPeerId voter, byte[] query) {
-        return send(voter, VoterRequestHandler.read(query))
+        return send(voter, VoterRequestHandler.encodeRead(query))
                 .thenApply(response -> {
                     if (response instanceof VoterResponse.Read read) {
                         updateLeaderFrom(voter, read);
@@ -256,17 +256,17 @@ public final class JournalClient implements AutoCloseable {
      * voters.
      */
     synchronized void updateConfiguration(VoterConfiguration newConfiguration) {
-        if (newConfiguration.logIndex() >= configuration.logIndex()
+        if (newConfiguration.logIndex() >= latestConfiguration.logIndex()
                 && !newConfiguration.current().isEmpty()) {
-            configuration = newConfiguration;
+            latestConfiguration = newConfiguration;
             ratisClient.getClientRpc().addRaftPeers(RatisConfig.peers(newConfiguration));
-            voters = mergeVoterIds(configuredVoters, newConfiguration);
+            votersToContact = mergeVoterIds(votersFromSettings, newConfiguration);
         }
     }
 
     private static List<RaftPeerId> mergeVoterIds(VoterConfiguration... configurations) {
         return Stream.of(configurations)
-                .flatMap(voterSet -> voterSet.allVoterIds().stream())
+                .flatMap(configuration -> configuration.allVoterIds().stream())
                 .distinct()
                 .sorted()
                 .map(RaftPeerId::valueOf)
@@ -279,11 +279,11 @@ public final class JournalClient implements AutoCloseable {
      */
     private void updateLeaderFrom(RaftPeerId voter, VoterResponse.Read read) {
         if ((localVoter.isEmpty() || settings.hasDynamicVoters())
-                && read.term() >= leaderTerm
+                && read.term() >= reportedLeaderTerm
                 && !read.leader().isEmpty()) {
-            leaderTerm = read.term();
+            reportedLeaderTerm = read.term();
             var reportedLeader = RaftPeerId.valueOf(read.leader());
-            if (settings.hasDynamicVoters() && !voters.contains(reportedLeader)) {
+            if (settings.hasDynamicVoters() && !votersToContact.contains(reportedLeader)) {
                 // The new leader's address is in the responding voter's configuration.
                 var _ = fetchConfiguration(voter).thenRun(() -> setLeader(reportedLeader));
             } else {
@@ -294,7 +294,7 @@ public final class JournalClient implements AutoCloseable {
 
     /** Fetches another voter's Raft configuration. Used only with dynamic membership. */
     CompletableFuture<Void> fetchConfiguration(RaftPeerId voter) {
-        return send(voter, VoterRequestHandler.configuration())
+        return send(voter, VoterRequestHandler.encodeConfigurationQuery())
                 .thenAccept(response -> {
                     if (response instanceof VoterResponse.LocalRead(var content)) {
                         updateConfiguration(VoterConfiguration.read(new WireReader(content)));
@@ -304,7 +304,7 @@ public final class JournalClient implements AutoCloseable {
 
     /** Fails unless a voter with exactly this ID is running at its address. */
     public CompletableFuture<VoterResponse> ping(RaftPeerId voter) {
-        return send(voter, VoterRequestHandler.configuration(voter.toString()));
+        return send(voter, VoterRequestHandler.encodeConfigurationQuery(voter.toString()));
     }
 
     /** Registers the addresses of prospective voters, so that they can be contacted. */
@@ -320,21 +320,21 @@ public final class JournalClient implements AutoCloseable {
      */
     boolean isMajorityWithSelf(Set<RaftPeerId> otherVoters) {
         return settings.hasDynamicVoters()
-                ? isMajorityWithSelf(configuration, otherVoters)
+                ? isMajorityWithSelf(latestConfiguration, otherVoters)
                         // Check both, because the Raft configuration may be older than the node
                         // list from which the settings were built.
-                        && isMajorityWithSelf(configuredVoters, otherVoters)
-                : otherVoters.size() >= voters.size() / 2;
+                        && isMajorityWithSelf(votersFromSettings, otherVoters)
+                : otherVoters.size() >= votersToContact.size() / 2;
     }
 
-    private boolean isMajorityWithSelf(VoterConfiguration voterSet, Set<RaftPeerId> otherVoters) {
-        return voterSet.isMajority(
+    private boolean isMajorityWithSelf(VoterConfiguration configuration, Set<RaftPeerId> otherVoters) {
+        return configuration.isMajority(
                 id -> id.equals(self.toString()) || otherVoters.contains(RaftPeerId.valueOf(id)));
     }
 
     /** Queries a voter's local copy of the journal, whether or not that voter is the leader. */
     public CompletableFuture<byte[]> queryLocalCopy(RaftPeerId voter, byte[] query) {
-        return send(voter, VoterRequestHandler.localRead(query))
+        return send(voter, VoterRequestHandler.encodeLocalRead(query))
                 .thenApply(response -> {
                     if (response instanceof VoterResponse.LocalRead(var content)) {
                         return content;
@@ -349,7 +349,7 @@ public final class JournalClient implements AutoCloseable {
      * applied.
      */
     CompletableFuture<VoterResponse.LogState> queryWithLogState(RaftPeerId voter, byte[] query) {
-        return send(voter, VoterRequestHandler.logState(query))
+        return send(voter, VoterRequestHandler.encodeLogStateQuery(query))
                 .thenApply(response -> {
                     if (response instanceof VoterResponse.LogState logState) {
                         return logState;
@@ -361,16 +361,16 @@ public final class JournalClient implements AutoCloseable {
 
     /**
      * Sends a voter's age to another voter. The age is a counter used to detect rollbacks (see
-     * {@link VoterAges}).
+     * {@link FreshnessCounters}).
      *
      * @return the age that the recipient had on record, or 0 if the recipient has no journal or
      *     runs an older version
      */
-    CompletableFuture<Long> exchangeAge(RaftPeerId recipient, String reportedVoter, long age) {
-        return send(recipient, VoterRequestHandler.reportAge(reportedVoter, age))
+    CompletableFuture<Long> exchangeFreshnessCounter(RaftPeerId recipient, String reportedVoter, long counter) {
+        return send(recipient, VoterRequestHandler.encodeFreshnessCounterReport(reportedVoter, counter))
                 .handle((response, failure) -> {
-                    if (response instanceof VoterResponse.Age(var recordedAge)) {
-                        return recordedAge;
+                    if (response instanceof VoterResponse.FreshnessCounter(var recordedCounter)) {
+                        return recordedCounter;
                     }
                     if (failure != null
                             && (EmptyVoterCheck.isNoJournalError(failure)
@@ -398,7 +398,7 @@ public final class JournalClient implements AutoCloseable {
                 RaftClientRequest.newBuilder()
                         .setClientId(ratisClient.getId())
                         .setServerId(voter)
-                        .setGroupId(RatisConfig.GROUP)
+                        .setGroupId(RatisConfig.GROUP_ID)
                         .setCallId(callIds.incrementAndGet())
                         .setMessage(Message.valueOf(content))
                         .setType(RaftClientRequest.staleReadRequestType(RaftLog.INVALID_LOG_INDEX))
@@ -444,21 +444,21 @@ public final class JournalClient implements AutoCloseable {
         lastQuorumContactNanos = System.nanoTime();
     }
 
-    public List<RaftPeerId> voters() {
-        return voters;
+    public List<RaftPeerId> votersToContact() {
+        return votersToContact;
     }
 
     List<RaftPeerId> otherVoters() {
-        return voters.stream().filter(voter -> !voter.equals(self)).toList();
+        return votersToContact.stream().filter(voter -> !voter.equals(self)).toList();
     }
 
     /** Returns the voter IDs in the latest known Raft configuration. */
     public Set<String> voterIds() {
-        return configuration.allVoterIds();
+        return latestConfiguration.allVoterIds();
     }
 
     /** Returns the time since a majority last replied to this node. */
-    public Duration sinceQuorum() {
+    public Duration timeSinceQuorumContact() {
         return Duration.ofNanos(System.nanoTime() - lastQuorumContactNanos);
     }
 

@@ -30,7 +30,7 @@ public final class JournalDiskLatency {
     /** Logs a warning if the disk is slow. This method blocks while it measures. */
     static void warnIfSlow(Path directory) {
         try {
-            slowDiskWarning(directory, measureInDirectory(directory)).ifPresent(LOG::warn);
+            slowDiskWarning(directory, measureFsyncInDirectory(directory)).ifPresent(LOG::warn);
         } catch (IOException e) {
             // The journal reports an unusable directory when it opens that directory.
             LOG.debug("Cannot measure fsync latency in {}", directory, e);
@@ -49,7 +49,7 @@ public final class JournalDiskLatency {
                                         MAX_FSYNC_LATENCY.toMillis()));
     }
 
-    private static Duration measureInDirectory(Path directory) throws IOException {
+    private static Duration measureFsyncInDirectory(Path directory) throws IOException {
         Files.createDirectories(directory);
         var file = Files.createTempFile(directory, "fsync", null);
         try {
@@ -62,15 +62,15 @@ public final class JournalDiskLatency {
     /** Returns the median time to fsync a small write to the file. */
     public static Duration measureFsync(Path file) throws IOException {
         try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-            var times = new long[SAMPLE_COUNT];
+            var durationsNanos = new long[SAMPLE_COUNT];
             for (int i = 0; i < SAMPLE_COUNT; i++) {
                 channel.write(ByteBuffer.allocate(WRITE_BYTES), 0);
                 long startNanos = System.nanoTime();
                 channel.force(true);
-                times[i] = System.nanoTime() - startNanos;
+                durationsNanos[i] = System.nanoTime() - startNanos;
             }
-            Arrays.sort(times);
-            return Duration.ofNanos(times[SAMPLE_COUNT / 2]);
+            Arrays.sort(durationsNanos);
+            return Duration.ofNanos(durationsNanos[SAMPLE_COUNT / 2]);
         }
     }
 }

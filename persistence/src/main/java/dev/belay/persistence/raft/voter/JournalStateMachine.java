@@ -51,8 +51,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class JournalStateMachine extends BaseStateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(JournalStateMachine.class);
-    private static final int ENTRIES_PER_COMMIT = 256;
-    private static final int BYTES_PER_COMMIT = 1 << 20;
+    private static final int ENTRIES_PER_STORE_COMMIT = 256;
+    private static final int BYTES_PER_STORE_COMMIT = 1 << 20;
 
     /** Receives this voter's events on Ratis threads. Methods must return immediately. */
     public interface Listener {
@@ -75,26 +75,26 @@ public final class JournalStateMachine extends BaseStateMachine {
     private final Collection<String> configuredVoters;
     private final boolean hasDynamicVoters;
     private final Listener listener;
-    private final CachingSnapshotStorage snapshots = new CachingSnapshotStorage();
-    private final SnapshotExport snapshotExport = new SnapshotExport(snapshots, this::onCorruption);
+    private final CachingSnapshotStorage snapshotStorage = new CachingSnapshotStorage();
+    private final SnapshotExport snapshotExport = new SnapshotExport(snapshotStorage, this::onCorruption);
 
     /** The store and its related state change only under the write lock. */
     private final ReadWriteLock lock = new ReentrantReadWriteLock();
 
     private @Nullable JournalStore store;
     private @Nullable JournalLogic logic;
-    private boolean broken;
+    private boolean isStoreBroken;
 
     /** This field and the next are used only by the thread that applies entries. */
-    private int uncommittedEntries;
+    private int entriesSinceStoreCommit;
 
-    private int uncommittedBytes;
+    private int bytesSinceStoreCommit;
 
     private volatile @Nullable VoterRequestHandler requestHandler;
     private volatile @Nullable RaftStorage storage;
     private volatile long newestOffset;
     private volatile long generation;
-    private volatile int version = ClusterVersion.FIRST;
+    private volatile int clusterVersion = ClusterVersion.FIRST;
 
     JournalStateMachine(
             VoterDirectory voterDirectory,
@@ -120,11 +120,11 @@ public final class JournalStateMachine extends BaseStateMachine {
                         query -> withReadLock(journalLogic -> journalLogic.query(query)),
                         () -> getLastAppliedTermIndex().getIndex(),
                         () -> !votingPermit.isGranted() || voterDirectory.isResyncing(),
-                        voterDirectory.ages());
+                        voterDirectory.freshnessCounters());
         getLifeCycle()
                 .startAndTransition(() -> {
-                    snapshots.init(storage);
-                    reload();
+                    snapshotStorage.init(storage);
+                    reloadStore();
                 });
     }
 
@@ -134,13 +134,13 @@ public final class JournalStateMachine extends BaseStateMachine {
      */
     @Override
     public void pause() {
-        syncSnapshot();
+        syncReceivedSnapshot();
         getLifeCycle().transition(LifeCycle.State.PAUSING);
         getLifeCycle().transition(LifeCycle.State.PAUSED);
     }
 
     /** Syncs the received snapshot to disk. Ratis itself syncs only the checksum file. */
-    private void syncSnapshot() {
+    private void syncReceivedSnapshot() {
         try {
             RaftFileSync.syncRecursively(receivedSnapshotDirectory());
         } catch (IOException e) {
@@ -156,7 +156,7 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     @Override
     public void reinitialize() throws IOException {
-        reload();
+        reloadStore();
         if (getLifeCycleState() == LifeCycle.State.PAUSED) {
             getLifeCycle().transition(LifeCycle.State.STARTING);
             getLifeCycle().transition(LifeCycle.State.RUNNING);
@@ -165,25 +165,25 @@ public final class JournalStateMachine extends BaseStateMachine {
         listener.onAppend();
     }
 
-    private void reload() throws IOException {
+    private void reloadStore() throws IOException {
         lock.writeLock().lock();
         try {
             if (store != null) {
                 store.close();
             }
-            var newStore = storeDirectory.open(Optional.ofNullable(snapshots.loadLatestSnapshot()));
+            var newStore = storeDirectory.open(Optional.ofNullable(snapshotStorage.loadLatestSnapshot()));
             store = newStore;
             logic = new JournalLogic(newStore, configuredVoters);
-            if (logic.version() > ClusterVersion.NEWEST) {
+            if (logic.clusterVersion() > ClusterVersion.NEWEST) {
                 throw new IOException(
                         "the cluster is at version %d, but this build of Belay supports only cluster versions %d and %d. Install the same build as on the other nodes"
                                 .formatted(
-                                        logic.version(),
+                                        logic.clusterVersion(),
                                         ClusterVersion.OLDEST,
                                         ClusterVersion.NEWEST));
             }
-            uncommittedEntries = 0;
-            uncommittedBytes = 0;
+            entriesSinceStoreCommit = 0;
+            bytesSinceStoreCommit = 0;
             newStore.lastApplied().ifPresent(this::setLastAppliedTermIndex);
             publishCounters();
         } finally {
@@ -204,7 +204,7 @@ public final class JournalStateMachine extends BaseStateMachine {
         if (newestOffset != offsetBefore) {
             listener.onAppend();
         }
-        return CompletableFuture.completedFuture(message(reply));
+        return CompletableFuture.completedFuture(toMessage(reply));
     }
 
     private byte[] apply(TermIndex termIndex, LogEntryProto entry) {
@@ -216,12 +216,12 @@ public final class JournalStateMachine extends BaseStateMachine {
                     publishCounters();
                     return result;
                 });
-        uncommittedEntries++;
-        uncommittedBytes += command.length;
-        if (uncommittedEntries >= ENTRIES_PER_COMMIT || uncommittedBytes >= BYTES_PER_COMMIT) {
-            commit();
-            uncommittedEntries = 0;
-            uncommittedBytes = 0;
+        entriesSinceStoreCommit++;
+        bytesSinceStoreCommit += command.length;
+        if (entriesSinceStoreCommit >= ENTRIES_PER_STORE_COMMIT || bytesSinceStoreCommit >= BYTES_PER_STORE_COMMIT) {
+            commitStore();
+            entriesSinceStoreCommit = 0;
+            bytesSinceStoreCommit = 0;
         }
         return reply;
     }
@@ -261,7 +261,7 @@ public final class JournalStateMachine extends BaseStateMachine {
     private void publishCounters() {
         newestOffset = Objects.requireNonNull(logic).newestOffset();
         generation = Objects.requireNonNull(logic).generation();
-        version = Objects.requireNonNull(logic).version();
+        clusterVersion = Objects.requireNonNull(logic).clusterVersion();
     }
 
     /**
@@ -288,7 +288,7 @@ public final class JournalStateMachine extends BaseStateMachine {
      * Commits the store. The read lock suffices, because the calling thread is the only writer.
      * Taking the write lock would let a stalled disk block all reads, including lease renewals.
      */
-    private void commit() {
+    private void commitStore() {
         RuntimeException failure;
         lock.readLock().lock();
         try {
@@ -305,17 +305,17 @@ public final class JournalStateMachine extends BaseStateMachine {
     }
 
     private JournalStore requireOpenStore() {
-        if (store == null || broken) {
+        if (store == null || isStoreBroken) {
             throw new IllegalStateException("The cluster log store is not open");
         }
         return store;
     }
 
     private void discardStore(RuntimeException cause) {
-        if (broken || store == null) {
+        if (isStoreBroken || store == null) {
             return;
         }
-        broken = true;
+        isStoreBroken = true;
         store.closeWithoutCommit();
         try {
             storeDirectory.discard("store operation failed: " + cause);
@@ -328,7 +328,7 @@ public final class JournalStateMachine extends BaseStateMachine {
     /** Handles a request from another node. See {@link VoterRequestHandler}. */
     @Override
     public CompletableFuture<Message> queryStale(Message request, long minIndex) {
-        return handle(request.getContent()).thenApply(reply -> message(reply.toBytes()));
+        return handle(request.getContent()).thenApply(reply -> toMessage(reply.toBytes()));
     }
 
     /** Handles a request. The local client calls this method directly, bypassing Ratis. */
@@ -378,7 +378,7 @@ public final class JournalStateMachine extends BaseStateMachine {
                 });
     }
 
-    private static Message message(byte[] bytes) {
+    private static Message toMessage(byte[] bytes) {
         return Message.valueOf(ByteString.copyFrom(bytes));
     }
 
@@ -389,14 +389,14 @@ public final class JournalStateMachine extends BaseStateMachine {
      */
     @Override
     public long takeSnapshot() {
-        var finishedIndex = snapshotExport.takeFinished();
+        var finishedIndex = snapshotExport.registerFinishedSnapshot();
         if (finishedIndex.isPresent()) {
             return finishedIndex.get();
         }
-        if (snapshotExport.isIdle()) {
+        if (snapshotExport.canStart()) {
             withWriteLock(openStore -> {
                 openStore.compact();
-                snapshotExport.start(openStore.view(), getLastAppliedTermIndex());
+                snapshotExport.start(openStore.openView(), getLastAppliedTermIndex());
                 return openStore;
             });
         }
@@ -405,7 +405,7 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     @Override
     public StateMachineStorage getStateMachineStorage() {
-        return snapshots;
+        return snapshotStorage;
     }
 
     @Override
@@ -438,8 +438,8 @@ public final class JournalStateMachine extends BaseStateMachine {
         return newestOffset;
     }
 
-    public int version() {
-        return version;
+    public int clusterVersion() {
+        return clusterVersion;
     }
 
     public long generation() {
@@ -451,7 +451,7 @@ public final class JournalStateMachine extends BaseStateMachine {
         snapshotExport.close();
         lock.writeLock().lock();
         try {
-            if (store != null && !broken && !store.isClosed()) {
+            if (store != null && !isStoreBroken && !store.isClosed()) {
                 store.sync();
                 store.close();
                 storeDirectory.markClosedCleanly();

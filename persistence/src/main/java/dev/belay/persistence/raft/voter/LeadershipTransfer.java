@@ -44,7 +44,7 @@ final class LeadershipTransfer {
                     new TransferLeadershipRequest(
                             ClientId.randomId(),
                             server.getId(),
-                            RatisConfig.GROUP,
+                            RatisConfig.GROUP_ID,
                             1,
                             target,
                             timeout.toMillis());

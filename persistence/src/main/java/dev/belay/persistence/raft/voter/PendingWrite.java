@@ -17,7 +17,7 @@ final class PendingWrite {
 
     private final JournalClient client;
     private final byte[] request;
-    private final TimeMark startNanos = TimeMark.now();
+    private final TimeMark startedAt = TimeMark.now();
     private final Duration timeout;
     private final CompletableFuture<byte[]> result = new CompletableFuture<>();
 
@@ -44,7 +44,7 @@ final class PendingWrite {
 
     void start() {
         client.schedule(timeout, this::onTimeout);
-        client.execute(() -> sendAttempt(client.chooseTarget(null)));
+        client.execute(() -> sendAttempt(client.chooseTargetOtherThan(null)));
     }
 
     private void onTimeout() {
@@ -89,7 +89,7 @@ final class PendingWrite {
                                 new IOException(to + " did not respond"),
                                 Duration.ZERO));
         client.send(to, request)
-                .whenComplete((reply, failure) -> onResponse(attempt, to, reply, failure));
+                .whenComplete((response, failure) -> onResponse(attempt, to, response, failure));
     }
 
     private void onResponse(
@@ -119,7 +119,7 @@ final class PendingWrite {
             case VoterResponse.Read _,
                     VoterResponse.LocalRead _,
                     VoterResponse.LogState _,
-                    VoterResponse.Age _ ->
+                    VoterResponse.FreshnessCounter _ ->
                     retryWithNextVoter(
                             attempt,
                             from,
@@ -135,27 +135,27 @@ final class PendingWrite {
     }
 
     private void retryWithNextVoter(
-            int attempt, RaftPeerId failedVoter, Throwable failure, Duration delay) {
-        scheduleRetry(attempt, client.chooseTarget(failedVoter), failure, delay);
+            int failedAttempt, RaftPeerId failedVoter, Throwable failure, Duration delay) {
+        scheduleRetry(failedAttempt, client.chooseTargetOtherThan(failedVoter), failure, delay);
     }
 
     /** Schedules an attempt to the given voter, unless a later attempt has already started. */
-    private void scheduleRetry(int attempt, RaftPeerId to, Throwable failure, Duration delay) {
+    private void scheduleRetry(int failedAttempt, RaftPeerId to, Throwable failure, Duration delay) {
         synchronized (this) {
-            if (attempt != latestAttempt || result.isDone()) {
+            if (failedAttempt != latestAttempt || result.isDone()) {
                 return;
             }
             lastFailure = failure;
         }
-        var remainingTime = timeout.minus(startNanos.elapsed());
+        var remainingTime = timeout.minus(startedAt.elapsed());
         if (remainingTime.compareTo(delay) > 0) {
-            client.schedule(delay, () -> retry(attempt, to));
+            client.schedule(delay, () -> retry(failedAttempt, to));
         }
     }
 
-    private void retry(int attempt, RaftPeerId to) {
+    private void retry(int failedAttempt, RaftPeerId to) {
         synchronized (this) {
-            if (attempt != latestAttempt) {
+            if (failedAttempt != latestAttempt) {
                 return;
             }
         }

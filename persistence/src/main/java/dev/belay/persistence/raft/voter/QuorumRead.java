@@ -31,7 +31,7 @@ final class QuorumRead {
     private final JournalClient client;
     private final byte[] query;
     private final Duration timeout;
-    private final CompletableFuture<JournalClient.ReadResult> result = new CompletableFuture<>();
+    private final CompletableFuture<JournalClient.ReadResult> confirmedResponse = new CompletableFuture<>();
 
     /** Guarded by {@code this}, like the fields below. */
     private final Map<RaftPeerId, JournalClient.ReadResult> latestResponses = new HashMap<>();
@@ -46,17 +46,17 @@ final class QuorumRead {
     }
 
     CompletableFuture<byte[]> result() {
-        return result.thenApply(JournalClient.ReadResult::reply);
+        return confirmedResponse.thenApply(JournalClient.ReadResult::reply);
     }
 
     /** Returns the voter configuration of the confirmed leader. */
     CompletableFuture<VoterConfiguration> configuration() {
-        return result.thenApply(JournalClient.ReadResult::configuration);
+        return confirmedResponse.thenApply(JournalClient.ReadResult::configuration);
     }
 
     void start() {
         schedule(timeout, this::onTimeout);
-        client.voters().forEach(voter -> client.execute(() -> sendQuery(voter)));
+        client.votersToContact().forEach(voter -> client.execute(() -> sendQuery(voter)));
     }
 
     /**
@@ -64,9 +64,9 @@ final class QuorumRead {
      * timers would be costly.
      */
     private void schedule(Duration delay, Runnable task) {
-        if (!result.isDone()) {
+        if (!confirmedResponse.isDone()) {
             var timer = client.schedule(delay, task);
-            result.whenComplete((_, _) -> timer.cancel(false));
+            confirmedResponse.whenComplete((_, _) -> timer.cancel(false));
         }
     }
 
@@ -82,7 +82,7 @@ final class QuorumRead {
     }
 
     void fail(Throwable failure) {
-        result.completeExceptionally(failure);
+        confirmedResponse.completeExceptionally(failure);
     }
 
     /** Queries the new leader immediately. */
@@ -91,14 +91,14 @@ final class QuorumRead {
     }
 
     private void sendQuery(RaftPeerId voter) {
-        if (result.isDone()) {
+        if (confirmedResponse.isDone()) {
             return;
         }
         int attempt;
         synchronized (this) {
             attempt = attempts.merge(voter, 1, Integer::sum);
         }
-        schedule(NO_REPLY_RETRY_DELAY, () -> retry(voter, attempt));
+        schedule(NO_REPLY_RETRY_DELAY, () -> queryUnlessSuperseded(voter, attempt));
         client.queryVoter(voter, query)
                 .whenComplete((response, failure) -> {
                     if (failure != null) {
@@ -106,14 +106,14 @@ final class QuorumRead {
                     } else {
                         onResponse(voter, response);
                     }
-                    schedule(RETRY_DELAY, () -> retry(voter, attempt));
+                    schedule(RETRY_DELAY, () -> queryUnlessSuperseded(voter, attempt));
                 });
     }
 
     /** Queries a voter again, unless a later attempt has already started. */
-    private void retry(RaftPeerId voter, int attempt) {
+    private void queryUnlessSuperseded(RaftPeerId voter, int lastAttempt) {
         synchronized (this) {
-            if (attempts.getOrDefault(voter, 0) != attempt) {
+            if (attempts.getOrDefault(voter, 0) != lastAttempt) {
                 return;
             }
         }
@@ -132,7 +132,7 @@ final class QuorumRead {
         }
         if (leaderResponse.isPresent()) {
             client.recordQuorumContact();
-            result.complete(leaderResponse.get());
+            confirmedResponse.complete(leaderResponse.get());
         } else if (response.leaderTerm() > 0) {
             queryNewVoters(response.configuration());
         }
@@ -147,7 +147,7 @@ final class QuorumRead {
                 isNew = !attempts.containsKey(voter);
             }
             if (isNew) {
-                client.execute(() -> retry(voter, 0));
+                client.execute(() -> queryUnlessSuperseded(voter, 0));
             }
         }
     }

@@ -36,12 +36,12 @@ final class RaftFileSync {
         }
         try (var segments = Files.newDirectoryStream(logDirectory, "log_inprogress_*")) {
             for (var segment : segments) {
-                var copy = logDirectory.resolve("again_" + segment.getFileName());
+                var temporaryCopy = logDirectory.resolve("again_" + segment.getFileName());
                 // Files.copy might create a reflink instead of writing the data again.
-                Files.write(copy, Files.readAllBytes(segment));
-                DurableFile.force(copy);
+                Files.write(temporaryCopy, Files.readAllBytes(segment));
+                DurableFile.force(temporaryCopy);
                 Files.move(
-                        copy,
+                        temporaryCopy,
                         segment,
                         StandardCopyOption.ATOMIC_MOVE,
                         StandardCopyOption.REPLACE_EXISTING);

@@ -25,14 +25,14 @@ public final class RatisConfig {
      * of a command changes, so that incompatible voters never share a group. {@link VoterDirectory}
      * then migrates the existing log to the new ID.
      */
-    public static final RaftGroupId GROUP =
+    public static final RaftGroupId GROUP_ID =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000002"));
 
     /**
      * The group ID used by Belay's first release and earlier builds. Those builds cannot apply
      * commands that mark a server as suspect.
      */
-    static final RaftGroupId LEGACY_GROUP =
+    static final RaftGroupId LEGACY_GROUP_ID =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000001"));
 
     static final int MAX_COMMAND_BYTES = 4 << 20;
@@ -48,7 +48,7 @@ public final class RatisConfig {
     private RatisConfig() {}
 
     static RaftGroup group(JournalSettings settings) {
-        return RaftGroup.valueOf(GROUP, peers(VoterConfiguration.of(settings.voters())));
+        return RaftGroup.valueOf(GROUP_ID, peers(VoterConfiguration.of(settings.voters())));
     }
 
     static List<RaftPeer> peers(VoterConfiguration configuration) {
@@ -117,7 +117,7 @@ public final class RatisConfig {
         var max = toTimeDuration(settings.electionTimeoutMax());
         RaftServerConfigKeys.Rpc.setTimeoutMin(properties, min);
         RaftServerConfigKeys.Rpc.setTimeoutMax(properties, max);
-        useNormalFirstElection(properties, settings);
+        resetFirstElectionTimeout(properties, settings);
         long maxMillis = settings.electionTimeoutMax().toMillis();
         RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(Math.max(10, maxMillis / 12)));
         RaftServerConfigKeys.Rpc.setRequestTimeout(properties, millis(2 * maxMillis));
@@ -161,7 +161,7 @@ public final class RatisConfig {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(properties, millis(12_000));
     }
 
-    static void useNormalFirstElection(RaftProperties properties, JournalSettings settings) {
+    static void resetFirstElectionTimeout(RaftProperties properties, JournalSettings settings) {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(
                 properties, toTimeDuration(settings.electionTimeoutMin()));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(

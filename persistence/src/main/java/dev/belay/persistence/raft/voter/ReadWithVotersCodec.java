@@ -18,13 +18,13 @@ final class ReadWithVotersCodec {
      * The first byte of a wrapped query. A plain query starts with its format version, which is
      * always lower.
      */
-    private static final byte REQUEST_TAG = 100;
+    private static final byte QUERY_TAG = 100;
 
     /**
      * The first byte of a wrapped reply. A plain reply starts with its type code, which is always
      * lower.
      */
-    private static final int RESPONSE_TAG = 100;
+    private static final int REPLY_TAG = 100;
 
     /**
      * A leader's response.
@@ -32,35 +32,35 @@ final class ReadWithVotersCodec {
      * @param voters the voter configuration, or empty if the leader's release does not report it
      */
     @SuppressWarnings("ArrayRecordComponent")
-    record Response(Optional<VoterConfiguration> voters, byte[] reply) {}
+    record ReplyWithVoters(Optional<VoterConfiguration> voters, byte[] reply) {}
 
     private ReadWithVotersCodec() {}
 
-    static byte[] encodeRequest(byte[] query) {
-        var request = new byte[query.length + 1];
-        request[0] = REQUEST_TAG;
-        System.arraycopy(query, 0, request, 1, query.length);
-        return request;
+    static byte[] wrapQuery(byte[] query) {
+        var wrapped = new byte[query.length + 1];
+        wrapped[0] = QUERY_TAG;
+        System.arraycopy(query, 0, wrapped, 1, query.length);
+        return wrapped;
     }
 
-    static boolean isRequest(byte[] content) {
-        return content.length > 0 && content[0] == REQUEST_TAG;
+    static boolean isWrappedQuery(byte[] content) {
+        return content.length > 0 && content[0] == QUERY_TAG;
     }
 
-    static byte[] decodeRequest(byte[] request) {
-        return Arrays.copyOfRange(request, 1, request.length);
+    static byte[] unwrapQuery(byte[] wrapped) {
+        return Arrays.copyOfRange(wrapped, 1, wrapped.length);
     }
 
-    static byte[] encodeResponse(VoterConfiguration voters, byte[] reply) {
-        var out = new WireWriter().u8(RESPONSE_TAG);
+    static byte[] wrapReply(VoterConfiguration voters, byte[] reply) {
+        var out = new WireWriter().u8(REPLY_TAG);
         voters.write(out);
         return out.remainingBytes(reply).toBytes();
     }
 
-    static Response decodeResponse(byte[] content) {
+    static ReplyWithVoters unwrapReply(byte[] content) {
         var in = new WireReader(content);
-        return in.u8() == RESPONSE_TAG
-                ? new Response(Optional.of(VoterConfiguration.read(in)), in.remainingBytes())
-                : new Response(Optional.empty(), content);
+        return in.u8() == REPLY_TAG
+                ? new ReplyWithVoters(Optional.of(VoterConfiguration.read(in)), in.remainingBytes())
+                : new ReplyWithVoters(Optional.empty(), content);
     }
 }

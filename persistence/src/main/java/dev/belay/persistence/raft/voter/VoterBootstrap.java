@@ -29,7 +29,7 @@ public final class VoterBootstrap {
 
     private final JournalSettings settings;
     private final JournalClient client;
-    private final VoterPeer peer;
+    private final VoterPeer localPeer;
     private final Consumer<String> onDataLoss;
     private final Consumer<String> onFatal;
     private final Runnable onRollback;
@@ -48,24 +48,24 @@ public final class VoterBootstrap {
     public VoterBootstrap(
             JournalSettings settings,
             JournalClient client,
-            VoterPeer peer,
+            VoterPeer localPeer,
             Consumer<String> onDataLoss,
             Consumer<String> onFatal,
             Runnable onRollback) {
         this.settings = settings;
         this.client = client;
-        this.peer = peer;
+        this.localPeer = localPeer;
         this.onDataLoss = onDataLoss;
         this.onFatal = onFatal;
         this.onRollback = onRollback;
     }
 
     public void start() {
-        if (!peer.isOpen()) {
+        if (!localPeer.isOpen()) {
             openWhenSpaceAvailable();
             return;
         }
-        if (peer.wasRolledBack()) {
+        if (localPeer.wasRolledBack()) {
             handleRollback();
             return;
         }
@@ -73,8 +73,8 @@ public final class VoterBootstrap {
             startWithDynamicVoters();
             return;
         }
-        if (peer.hasJoinedGroup()) {
-            registerAfterRollbackCheck(peer.isResyncing());
+        if (localPeer.hasLocalGroup()) {
+            registerAfterRollbackCheck(localPeer.isResyncing());
             return;
         }
         var _ =
@@ -89,14 +89,14 @@ public final class VoterBootstrap {
      * needs a new ID.
      */
     private void startWithDynamicVoters() {
-        if (peer.hasJoinedGroup() && !peer.isResyncing()) {
+        if (localPeer.hasLocalGroup() && !localPeer.isResyncing()) {
             registerAfterRollbackCheck(false);
-        } else if (peer.hasJoinedGroup()) {
-            peer.enableVoting();
+        } else if (localPeer.hasLocalGroup()) {
+            localPeer.enableVoting();
             awaitMembership();
         } else if (settings.bootstrapMode() == JournalSettings.BootstrapMode.CREATE) {
             startWithEmptyLog(Participation.NONE);
-        } else if (peer.isResyncing()) {
+        } else if (localPeer.isResyncing()) {
             registerAndJoin();
         } else {
             var _ =
@@ -126,7 +126,7 @@ public final class VoterBootstrap {
     /** Registers this voter, and starts it with an empty log for the leader to fill. */
     private void registerAndJoin() {
         try {
-            peer.markResyncing();
+            localPeer.markResyncing();
         } catch (IOException e) {
             onFatal.accept("Cannot use the cluster log directory: " + e);
             return;
@@ -135,7 +135,7 @@ public final class VoterBootstrap {
                 client.write(encode(new Command.RegisterVoter(settings.node()))),
                 () -> {
                     try {
-                        peer.joinWithEmptyLog(true);
+                        localPeer.joinWithEmptyLog(true);
                         awaitMembership();
                     } catch (IOException | RuntimeException e) {
                         LOG.error("Cannot start the Raft peer", e);
@@ -160,14 +160,14 @@ public final class VoterBootstrap {
 
     private boolean isMember() {
         try {
-            return peer.voterIds().contains(settings.node());
+            return localPeer.voterIds().contains(settings.node());
         } catch (IOException _) {
             return false;
         }
     }
 
     private void openWhenSpaceAvailable() {
-        var problem = peer.diskSpace().startupProblem();
+        var problem = localPeer.diskSpace().startupProblem();
         if (problem.isPresent()) {
             if (!hasLoggedDiskFull) {
                 LOG.error("Voter cannot start because {}; waiting for free space", problem.get());
@@ -177,8 +177,8 @@ public final class VoterBootstrap {
             return;
         }
         try {
-            peer.open();
-            if (!peer.isOpen()) {
+            localPeer.open();
+            if (!localPeer.isOpen()) {
                 return;
             }
             LOG.info("Voter is starting: {} has enough free space again", settings.directory());
@@ -195,7 +195,7 @@ public final class VoterBootstrap {
 
     /** Starts the voter, unless it has taken part in the journal before ({@code TAKEN}). */
     private void startWithEmptyLog(Participation participation) {
-        if (participation == Participation.TAKEN) {
+        if (participation == Participation.PARTICIPATED) {
             onDataLoss.accept(readmitRequiredMessage());
             return;
         }
@@ -204,7 +204,7 @@ public final class VoterBootstrap {
                     "Cluster log directory {} is empty; previous participation according to the other voters: {}",
                     settings.directory(),
                     participation);
-            peer.joinWithEmptyLog(participation == Participation.READMITTED);
+            localPeer.joinWithEmptyLog(participation == Participation.READMITTED);
             registerAfterRollbackCheck(true);
         } catch (IOException | RuntimeException e) {
             LOG.error("Cannot start the Raft peer", e);
@@ -220,24 +220,24 @@ public final class VoterBootstrap {
     /**
      * Enables voting and registers this voter once the rollback check has passed.
      *
-     * @param isNew whether the voter started with an empty directory
+     * @param startedEmpty whether the voter started with an empty directory
      */
-    private void registerAfterRollbackCheck(boolean isNew) {
+    private void registerAfterRollbackCheck(boolean startedEmpty) {
         if (settings.hasDynamicVoters()) {
             loadLocalConfiguration();
         }
         var _ =
                 new VoterRollbackDetector(
                                 client,
-                                peer.ages(),
+                                localPeer.freshnessCounters(),
                                 settings.node(),
-                                isNew,
+                                startedEmpty,
                                 settings.hasDynamicVoters(),
                                 this::handleRollback)
                         .start()
                         .whenComplete((_, failure) -> {
                             if (failure == null) {
-                                peer.enableVoting();
+                                localPeer.enableVoting();
                                 register();
                             } else {
                                 LOG.error("Cannot read this voter's age counter", failure);
@@ -248,7 +248,7 @@ public final class VoterBootstrap {
 
     private void loadLocalConfiguration() {
         try {
-            client.updateConfiguration(peer.configuration());
+            client.updateConfiguration(localPeer.configuration());
         } catch (IOException e) {
             LOG.warn("Cannot read the voter list locally; querying the other voters", e);
         }
@@ -267,7 +267,7 @@ public final class VoterBootstrap {
                 "Cluster log in {} was rolled back and is missing entries that this voter acknowledged. This node has stopped voting and is asking the other voters to readmit it",
                 settings.directory());
         try {
-            peer.disableVotingAfterRollback();
+            localPeer.disableVotingAfterRollback();
         } catch (IOException e) {
             LOG.warn("Cannot record that the cluster log was rolled back", e);
         }
@@ -282,10 +282,10 @@ public final class VoterBootstrap {
             client.schedule(RETRY_DELAY, this::notifyRollback);
             return;
         }
-        requestRemoval();
+        requestRemovalOrReportDataLoss();
     }
 
-    private void requestRemoval() {
+    private void requestRemovalOrReportDataLoss() {
         if (settings.hasDynamicVoters()) {
             onDataLoss.accept(
                     "The cluster log in %s was rolled back to an earlier state, so this node no longer votes; the other voters keep running. Clear this node's data directory and rejoin: belay join --instead-of %s"
@@ -293,9 +293,9 @@ public final class VoterBootstrap {
             return;
         }
         continueOrRetry(
-                client.sendToLeader(VoterRequestHandler.removeVoter(settings.node())),
+                client.sendToLeader(VoterRequestHandler.encodeRemoveVoter(settings.node())),
                 this::readmit,
-                this::requestRemoval);
+                this::requestRemovalOrReportDataLoss);
     }
 
     private void readmit() {
@@ -307,7 +307,7 @@ public final class VoterBootstrap {
 
     private void discardLogAndExit() {
         try {
-            peer.markLogObsolete();
+            localPeer.markLogObsolete();
         } catch (IOException e) {
             LOG.error("Cannot discard the rolled-back cluster log", e);
         }
@@ -332,14 +332,14 @@ public final class VoterBootstrap {
         }
         var address = String.valueOf(settings.voters().get(settings.node()));
         continueUnlessRolledBack(
-                client.sendToLeader(VoterRequestHandler.addVoter(settings.node(), address)),
+                client.sendToLeader(VoterRequestHandler.encodeAddVoter(settings.node(), address)),
                 this::clearResyncMarker,
                 this::requestMembership);
     }
 
     private void clearResyncMarker() {
         try {
-            peer.onMembershipConfirmed();
+            localPeer.onMembershipConfirmed();
         } catch (IOException e) {
             LOG.warn("Cannot clear this voter's resync marker", e);
         }

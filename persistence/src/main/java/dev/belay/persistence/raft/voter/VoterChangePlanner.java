@@ -38,22 +38,22 @@ public final class VoterChangePlanner {
         }
         var nextVoters = new TreeMap<>(desiredVoters);
         nextVoters.keySet().retainAll(currentVoters.keySet());
-        var addedVoters = new TreeMap<>(desiredVoters);
-        addedVoters.keySet().removeAll(currentVoters.keySet());
-        if (!addedVoters.isEmpty()) {
+        var votersToAdd = new TreeMap<>(desiredVoters);
+        votersToAdd.keySet().removeAll(currentVoters.keySet());
+        if (!votersToAdd.isEmpty()) {
             // A sole voter waits until all new voters are ready, because a group of two tolerates
             // no failure.
-            var readyIds = addedVoters.keySet().stream().filter(isResponsive).toList();
+            var readyIds = votersToAdd.keySet().stream().filter(isResponsive).toList();
             if (readyIds.isEmpty()
-                    || (currentVoters.size() == 1 && readyIds.size() < addedVoters.size())) {
+                    || (currentVoters.size() == 1 && readyIds.size() < votersToAdd.size())) {
                 return Optional.empty();
             }
             for (var departingId : departingVoters(currentVoters, desiredVoters, isResponsive)) {
-                if (mustRetainMore(nextVoters.size(), currentVoters.size(), desiredVoters.size())) {
+                if (mustRetainDepartingVoter(nextVoters.size(), currentVoters.size(), desiredVoters.size())) {
                     nextVoters.put(departingId, currentVoters.getOrDefault(departingId, ""));
                 }
             }
-            nextVoters.put(readyIds.getFirst(), addedVoters.get(readyIds.getFirst()));
+            nextVoters.put(readyIds.getFirst(), votersToAdd.get(readyIds.getFirst()));
         }
         return VoterConfiguration.of(nextVoters).isMajority(isResponsive)
                 ? Optional.of(Collections.unmodifiableMap(nextVoters))
@@ -72,7 +72,7 @@ public final class VoterChangePlanner {
     }
 
     /** Returns whether another departing voter must stay until the new voter has been added. */
-    private static boolean mustRetainMore(int retainedCount, int currentCount, int desiredCount) {
+    private static boolean mustRetainDepartingVoter(int retainedCount, int currentCount, int desiredCount) {
         return retainedCount < Math.min(2, currentCount)
                 || retainedCount + 1 < Math.min(currentCount, desiredCount);
     }

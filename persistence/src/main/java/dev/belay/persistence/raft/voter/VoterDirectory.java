@@ -18,15 +18,15 @@ final class VoterDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(VoterDirectory.class);
 
     private final Path directory;
-    private final VoterAges ages;
+    private final FreshnessCounters freshnessCounters;
 
     VoterDirectory(Path directory) {
         this.directory = directory;
-        ages = new VoterAges(directory.resolve("voters-ages"));
+        freshnessCounters = new FreshnessCounters(directory.resolve("voters-ages"));
     }
 
-    VoterAges ages() {
-        return ages;
+    FreshnessCounters freshnessCounters() {
+        return freshnessCounters;
     }
 
     Path storeDirectory() {
@@ -34,7 +34,7 @@ final class VoterDirectory {
     }
 
     private Path raftDirectory() {
-        return raftDirectory(RatisConfig.GROUP);
+        return raftDirectory(RatisConfig.GROUP_ID);
     }
 
     private Path raftDirectory(RaftGroupId group) {
@@ -46,7 +46,7 @@ final class VoterDirectory {
      * The older version can no longer use the log afterward.
      */
     void migrateLegacyLog() throws IOException {
-        var legacyDirectory = raftDirectory(RatisConfig.LEGACY_GROUP);
+        var legacyDirectory = raftDirectory(RatisConfig.LEGACY_GROUP_ID);
         if (Files.exists(legacyDirectory) && !Files.exists(raftDirectory())) {
             Files.move(legacyDirectory, raftDirectory(), StandardCopyOption.ATOMIC_MOVE);
             LOG.info("Migrated the cluster log in {} from an earlier version", directory);

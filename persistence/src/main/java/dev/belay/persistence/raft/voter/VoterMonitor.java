@@ -34,7 +34,7 @@ final class VoterMonitor {
     private final RaftServer server;
     private final LeadershipTransfer leadershipTransfer;
     private final VoterReconnector reconnector;
-    private final TermTimer unreadyTimer = new TermTimer();
+    private final TermTimer firstCommitTimer = new TermTimer();
 
     // These three fields are used only by the polling thread.
     private long flushedIndex;
@@ -60,7 +60,7 @@ final class VoterMonitor {
      */
     void poll() {
         try {
-            var division = server.getDivision(RatisConfig.GROUP);
+            var division = server.getDivision(RatisConfig.GROUP_ID);
             previousCommitIndex = commitIndex;
             commitIndex = division.getRaftLog().getLastCommittedIndex();
             checkDisk(division);
@@ -119,7 +119,7 @@ final class VoterMonitor {
      */
     private Set<String> followersWithEntry(long index) {
         try {
-            var division = server.getDivision(RatisConfig.GROUP);
+            var division = server.getDivision(RatisConfig.GROUP_ID);
             var role = division.getInfo().getRoleInfoProto();
             var matchIndexes = division.getInfo().getFollowerMatchIndices();
             var followers = role.getLeaderInfo().getFollowerInfoList();
@@ -166,9 +166,9 @@ final class VoterMonitor {
     private void checkLeaderReady(RaftServer.Division division) {
         long term = division.getInfo().getCurrentTerm();
         if (!division.getInfo().isLeader() || hasCommittedIn(term, division)) {
-            unreadyTimer.restart(term);
-        } else if (unreadyTimer.hasElapsed(term, LEADER_READY_TIMEOUT)) {
-            unreadyTimer.restart(term);
+            firstCommitTimer.restart(term);
+        } else if (firstCommitTimer.hasElapsed(term, LEADER_READY_TIMEOUT)) {
+            firstCommitTimer.restart(term);
             LOG.warn(
                     "Leader has not committed its first entry after {}; forcing a new election",
                     LEADER_READY_TIMEOUT);

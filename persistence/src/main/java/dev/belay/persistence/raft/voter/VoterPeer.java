@@ -30,7 +30,7 @@ public final class VoterPeer implements AutoCloseable {
     private volatile @Nullable RaftServer server;
     private volatile @Nullable VoterMonitor monitor;
     private volatile @Nullable RaftProperties delayedElectionProperties;
-    private volatile boolean hasJoinedGroup;
+    private volatile boolean hasLocalGroup;
     private boolean isClosed;
 
     private VoterPeer(
@@ -84,7 +84,7 @@ public final class VoterPeer implements AutoCloseable {
             directory.assignTo(settings.node());
         }
         directory.deleteLeftovers();
-        syncLog();
+        flushLogToDisk();
         var address = address(settings);
         var properties =
                 RatisConfig.serverProperties(settings, address.getHost(), address.getPort());
@@ -100,7 +100,7 @@ public final class VoterPeer implements AutoCloseable {
                         .setStateMachine(stateMachine);
         boolean hasLog = directory.hasLog();
         if (hasLog) {
-            builder.setGroup(group(directory.isResyncing()))
+            builder.setGroup(initialGroup(directory.isResyncing()))
                     .setOption(RaftStorage.StartupOption.RECOVER);
         }
         var newServer = builder.build();
@@ -116,7 +116,7 @@ public final class VoterPeer implements AutoCloseable {
         }
         monitor = new VoterMonitor(settings, diskSpace, newServer);
         server = newServer;
-        hasJoinedGroup = hasLog;
+        hasLocalGroup = hasLog;
         if (hasLog && settings.hasDynamicVoters() && isInConfiguration(newServer)) {
             // The voter was added, but the previous process may have exited before clearing the
             // marker.
@@ -125,12 +125,12 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     private boolean isInConfiguration(RaftServer newServer) throws IOException {
-        return VoterConfiguration.of(newServer.getDivision(RatisConfig.GROUP).getRaftConf())
+        return VoterConfiguration.of(newServer.getDivision(RatisConfig.GROUP_ID).getRaftConf())
                 .allVoterIds()
                 .contains(settings.node());
     }
 
-    private void syncLog() throws IOException {
+    private void flushLogToDisk() throws IOException {
         try {
             RaftFileSync.syncOpenSegments(directory.logDirectory());
         } catch (IOException e) {
@@ -153,13 +153,13 @@ public final class VoterPeer implements AutoCloseable {
      * Returns the initial Raft group. For a resyncing voter the group has no members, so the voter
      * does not vote until the leader adds it.
      */
-    private RaftGroup group(boolean resync) {
+    private RaftGroup initialGroup(boolean resync) {
         if (resync) {
-            return RaftGroup.valueOf(RatisConfig.GROUP);
+            return RaftGroup.valueOf(RatisConfig.GROUP_ID);
         }
         return settings.bootstrapMode() == JournalSettings.BootstrapMode.CREATE
                 ? RaftGroup.valueOf(
-                        RatisConfig.GROUP,
+                        RatisConfig.GROUP_ID,
                         RatisConfig.peers(
                                 VoterConfiguration.of(
                                         Map.of(
@@ -184,12 +184,12 @@ public final class VoterPeer implements AutoCloseable {
         var reply =
                 openServer.groupManagement(
                         GroupManagementRequest.newAdd(
-                                ClientId.randomId(), openServer.getId(), 0, group(resync), true));
+                                ClientId.randomId(), openServer.getId(), 0, initialGroup(resync), true));
         if (!reply.isSuccess()) {
             throw new IOException("Ratis refused to create the Raft group", reply.getException());
         }
         votingPermit.grant();
-        hasJoinedGroup = true;
+        hasLocalGroup = true;
     }
 
     /**
@@ -213,7 +213,7 @@ public final class VoterPeer implements AutoCloseable {
 
     /** Returns whether this voter has a log that has not passed the rollback check. */
     public boolean isLogUnverified() {
-        return hasJoinedGroup && !votingPermit.isGranted();
+        return hasLocalGroup && !votingPermit.isGranted();
     }
 
     /** Returns whether a rollback was detected and the log has not been discarded yet. */
@@ -229,8 +229,8 @@ public final class VoterPeer implements AutoCloseable {
         directory.markLogObsolete();
     }
 
-    VoterAges ages() {
-        return directory.ages();
+    FreshnessCounters freshnessCounters() {
+        return directory.freshnessCounters();
     }
 
     /**
@@ -241,8 +241,8 @@ public final class VoterPeer implements AutoCloseable {
         return directory.isResyncing();
     }
 
-    public boolean hasJoinedGroup() {
-        return hasJoinedGroup;
+    public boolean hasLocalGroup() {
+        return hasLocalGroup;
     }
 
     /**
@@ -253,7 +253,7 @@ public final class VoterPeer implements AutoCloseable {
         var properties = delayedElectionProperties;
         if (properties != null) {
             // Ratis rereads these properties until the first election.
-            RatisConfig.useNormalFirstElection(properties, settings);
+            RatisConfig.resetFirstElectionTimeout(properties, settings);
             delayedElectionProperties = null;
         }
         directory.clearResyncMarker();
@@ -289,7 +289,7 @@ public final class VoterPeer implements AutoCloseable {
 
     public boolean isLeader() {
         try {
-            return server().getDivision(RatisConfig.GROUP).getInfo().isLeader();
+            return server().getDivision(RatisConfig.GROUP_ID).getInfo().isLeader();
         } catch (IOException e) {
             return false;
         }
@@ -297,7 +297,7 @@ public final class VoterPeer implements AutoCloseable {
 
     public @Nullable RaftPeerId leader() {
         try {
-            return server().getDivision(RatisConfig.GROUP).getInfo().getLeaderId();
+            return server().getDivision(RatisConfig.GROUP_ID).getInfo().getLeaderId();
         } catch (IOException e) {
             return null;
         }
@@ -305,11 +305,11 @@ public final class VoterPeer implements AutoCloseable {
 
     /** Returns the local Raft configuration. */
     public VoterConfiguration configuration() throws IOException {
-        return VoterConfiguration.of(server().getDivision(RatisConfig.GROUP).getRaftConf());
+        return VoterConfiguration.of(server().getDivision(RatisConfig.GROUP_ID).getRaftConf());
     }
 
     public List<String> voterIds() throws IOException {
-        return voterIds(server().getDivision(RatisConfig.GROUP));
+        return voterIds(server().getDivision(RatisConfig.GROUP_ID));
     }
 
     /**
@@ -345,11 +345,11 @@ public final class VoterPeer implements AutoCloseable {
      * while the JVM keeps running.
      */
     public boolean isAlive() {
-        if (!hasJoinedGroup) {
+        if (!hasLocalGroup) {
             return !ExitUtils.isTerminated();
         }
         try {
-            return server().getDivision(RatisConfig.GROUP).getInfo().isAlive()
+            return server().getDivision(RatisConfig.GROUP_ID).getInfo().isAlive()
                     && !ExitUtils.isTerminated();
         } catch (IOException e) {
             return false;
@@ -359,7 +359,7 @@ public final class VoterPeer implements AutoCloseable {
     /** Runs the voter's health checks. Call this periodically, from one thread at a time. */
     public void poll() {
         var currentMonitor = monitor;
-        if (currentMonitor != null && hasJoinedGroup) {
+        if (currentMonitor != null && hasLocalGroup) {
             currentMonitor.poll();
         }
     }
@@ -375,7 +375,7 @@ public final class VoterPeer implements AutoCloseable {
 
     /** Returns a message for the operator if this voter needs attention. */
     public Optional<String> problem() {
-        if (hasJoinedGroup && directory.wasRolledBack()) {
+        if (hasLocalGroup && directory.wasRolledBack()) {
             return Optional.of(
                     "the cluster log in %s was rolled back to an earlier state; this node will resync once the other voters have quorum without it and readmit it"
                             .formatted(settings.directory()));

@@ -1,6 +1,6 @@
 package dev.belay.persistence.raft.voter;
 
-import dev.belay.os.Failures;
+import dev.belay.os.FutureFailures;
 import dev.belay.persistence.raft.codec.CommandCodec;
 import dev.belay.persistence.raft.codec.WireReader;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
@@ -49,7 +49,7 @@ public final class VoterRequestHandler {
     private static final byte ADD_VOTER = 4;
     private static final byte REMOVE_VOTER = 5;
     private static final byte LOG_STATE = 6;
-    private static final byte AGE = 7;
+    private static final byte FRESHNESS_COUNTER = 7;
     private static final byte CONFIGURATION = 8;
     private static final String UNKNOWN_REQUEST_MESSAGE = "Unknown kind of request ";
 
@@ -57,7 +57,7 @@ public final class VoterRequestHandler {
     private final UnaryOperator<byte[]> localQuery;
     private final LongSupplier appliedIndex;
     private final BooleanSupplier isInactive;
-    private final VoterAges ages;
+    private final FreshnessCounters freshnessCounters;
     private final Executor executor = Executors.newVirtualThreadPerTaskExecutor();
     private final ClientId clientId = ClientId.randomId();
     private final AtomicLong callIds = new AtomicLong();
@@ -69,54 +69,54 @@ public final class VoterRequestHandler {
      * @param appliedIndex supplies the index of the last entry in that copy
      * @param isInactive whether this voter must not count toward a majority, because it may have
      *     lost data
-     * @param ages the counters with which voters detect rollbacks
+     * @param freshnessCounters the counters with which voters detect rollbacks
      */
     VoterRequestHandler(
             RaftServer server,
             UnaryOperator<byte[]> localQuery,
             LongSupplier appliedIndex,
             BooleanSupplier isInactive,
-            VoterAges ages) {
+            FreshnessCounters freshnessCounters) {
         this.server = server;
         this.localQuery = localQuery;
         this.appliedIndex = appliedIndex;
         this.isInactive = isInactive;
-        this.ages = ages;
+        this.freshnessCounters = freshnessCounters;
     }
 
-    static byte[] read(byte[] query) {
+    static byte[] encodeRead(byte[] query) {
         return encodeRequest(READ, query);
     }
 
-    static byte[] write(byte[] command) {
+    static byte[] encodeWrite(byte[] command) {
         return encodeRequest(WRITE, command);
     }
 
-    static byte[] localRead(byte[] query) {
+    static byte[] encodeLocalRead(byte[] query) {
         return encodeRequest(LOCAL_READ, query);
     }
 
-    static byte[] logState(byte[] query) {
+    static byte[] encodeLogStateQuery(byte[] query) {
         return encodeRequest(LOG_STATE, query);
     }
 
     /** Encodes a request to add the given voter to the Raft configuration. */
-    static byte[] addVoter(String voter, String address) {
+    static byte[] encodeAddVoter(String voter, String address) {
         return encodeRequest(ADD_VOTER, new WireWriter().text(voter).text(address).toBytes());
     }
 
     /** Encodes a request to remove the given voter from the Raft configuration. */
-    public static byte[] removeVoter(String voter) {
+    public static byte[] encodeRemoveVoter(String voter) {
         return encodeRequest(REMOVE_VOTER, new WireWriter().text(voter).toBytes());
     }
 
     /** Encodes a request for a voter's Raft configuration. Used only with dynamic membership. */
-    static byte[] configuration() {
+    static byte[] encodeConfigurationQuery() {
         return encodeRequest(CONFIGURATION, new byte[0]);
     }
 
     /** Encodes a configuration request to which only the voter with the given ID responds. */
-    static byte[] configuration(String voter) {
+    static byte[] encodeConfigurationQuery(String voter) {
         return encodeRequest(CONFIGURATION, voter.getBytes(StandardCharsets.UTF_8));
     }
 
@@ -131,9 +131,9 @@ public final class VoterRequestHandler {
                 : ByteString.EMPTY;
     }
 
-    /** Encodes a voter's report of its age counter. See {@link VoterAges}. */
-    static byte[] reportAge(String voter, long age) {
-        return encodeRequest(AGE, new WireWriter().text(voter).i64(age).toBytes());
+    /** Encodes a voter's report of its age counter. See {@link FreshnessCounters}. */
+    static byte[] encodeFreshnessCounterReport(String voter, long counter) {
+        return encodeRequest(FRESHNESS_COUNTER, new WireWriter().text(voter).i64(counter).toBytes());
     }
 
     /**
@@ -163,14 +163,14 @@ public final class VoterRequestHandler {
                     isInactive.getAsBoolean() && !division().getInfo().isLeader()
                             ? inactiveFailure()
                             : CompletableFuture.completedFuture(onRead(content.toByteArray()));
-            case WRITE -> write(content);
+            case WRITE -> onWrite(content);
             case LOCAL_READ ->
                     CompletableFuture.completedFuture(
                             new VoterResponse.LocalRead(localQuery.apply(content.toByteArray())));
             case LOG_STATE -> onLogStateQuery(content.toByteArray());
-            case ADD_VOTER -> addVoter(new WireReader(content.toByteArray()));
-            case REMOVE_VOTER -> removeVoter(new WireReader(content.toByteArray()));
-            case AGE -> onAgeReport(new WireReader(content.toByteArray()));
+            case ADD_VOTER -> onAddVoter(new WireReader(content.toByteArray()));
+            case REMOVE_VOTER -> onRemoveVoter(new WireReader(content.toByteArray()));
+            case FRESHNESS_COUNTER -> onFreshnessCounterReport(new WireReader(content.toByteArray()));
             case CONFIGURATION -> {
                 var out = new WireWriter();
                 VoterConfiguration.of(division().getRaftConf()).write(out);
@@ -190,18 +190,18 @@ public final class VoterRequestHandler {
      */
     private VoterResponse onRead(byte[] query) {
         long term = leaderTerm();
-        boolean wantsVoters = ReadWithVotersCodec.isRequest(query);
+        boolean includeConfiguration = ReadWithVotersCodec.isWrappedQuery(query);
         var reply =
                 term == 0
                         ? new byte[0]
                         : localQuery.apply(
-                                wantsVoters ? ReadWithVotersCodec.decodeRequest(query) : query);
-        if (term > 0 && wantsVoters) {
+                                includeConfiguration ? ReadWithVotersCodec.unwrapQuery(query) : query);
+        if (term > 0 && includeConfiguration) {
             var configuration = VoterConfiguration.of(division().getRaftConf());
             // Recheck leadership, because a follower's configuration may be outdated or come from
             // another leader.
             if (leaderTerm() == term) {
-                reply = ReadWithVotersCodec.encodeResponse(configuration, reply);
+                reply = ReadWithVotersCodec.wrapReply(configuration, reply);
             } else {
                 term = 0;
                 reply = new byte[0];
@@ -240,15 +240,15 @@ public final class VoterRequestHandler {
                 new VoterResponse.LogState(lastApplied, lastLogIndex, localQuery.apply(query)));
     }
 
-    private CompletableFuture<VoterResponse> onAgeReport(WireReader in) {
+    private CompletableFuture<VoterResponse> onFreshnessCounterReport(WireReader in) {
         var voter = in.text();
-        long reportedAge = in.i64();
+        long reportedCounter = in.i64();
         return CompletableFuture.supplyAsync(
                 () -> {
                     try {
-                        long recordedAge = ages.get(voter);
-                        ages.advanceTo(voter, reportedAge);
-                        return new VoterResponse.Age(recordedAge);
+                        long recordedCounter = freshnessCounters.get(voter);
+                        freshnessCounters.advanceTo(voter, reportedCounter);
+                        return new VoterResponse.FreshnessCounter(recordedCounter);
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
                     }
@@ -258,7 +258,7 @@ public final class VoterRequestHandler {
 
     private RaftServer.Division division() {
         try {
-            return server.getDivision(RatisConfig.GROUP);
+            return server.getDivision(RatisConfig.GROUP_ID);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -268,7 +268,7 @@ public final class VoterRequestHandler {
      * Submits a command. A leader validates it first, because an undecodable entry would make the
      * voters exit.
      */
-    private CompletableFuture<VoterResponse> write(ByteString command) {
+    private CompletableFuture<VoterResponse> onWrite(ByteString command) {
         if (division().getInfo().isLeader()) {
             try {
                 CommandCodec.decode(command.toByteArray());
@@ -282,7 +282,7 @@ public final class VoterRequestHandler {
                 RaftClientRequest.newBuilder()
                         .setClientId(clientId)
                         .setServerId(server.getId())
-                        .setGroupId(RatisConfig.GROUP)
+                        .setGroupId(RatisConfig.GROUP_ID)
                         .setCallId(callIds.incrementAndGet())
                         .setMessage(Message.valueOf(command))
                         .setType(RaftClientRequest.writeRequestType())
@@ -302,26 +302,26 @@ public final class VoterRequestHandler {
         }
     }
 
-    private CompletableFuture<VoterResponse> addVoter(WireReader in) {
+    private CompletableFuture<VoterResponse> onAddVoter(WireReader in) {
         var voter =
                 RaftPeer.newBuilder()
                         .setId(RaftPeerId.valueOf(in.text()))
                         .setAddress(in.text())
                         .build();
         var currentVoters = currentVoters();
-        boolean isMember =
+        boolean isAlreadyVoter =
                 currentVoters.stream().anyMatch(peer -> peer.getId().equals(voter.getId()));
-        return configure(
+        return changeConfiguration(
                 currentVoters,
-                isMember
+                isAlreadyVoter
                         ? currentVoters
                         : Stream.concat(currentVoters.stream(), Stream.of(voter)).toList());
     }
 
-    private CompletableFuture<VoterResponse> removeVoter(WireReader in) {
+    private CompletableFuture<VoterResponse> onRemoveVoter(WireReader in) {
         var voter = RaftPeerId.valueOf(in.text());
         var currentVoters = currentVoters();
-        return configure(
+        return changeConfiguration(
                 currentVoters,
                 currentVoters.stream().filter(peer -> !peer.getId().equals(voter)).toList());
     }
@@ -336,7 +336,7 @@ public final class VoterRequestHandler {
      * @param to the new voters' addresses, by Raft ID
      */
     CompletableFuture<VoterResponse> changeVoters(VoterConfiguration from, Map<String, String> to) {
-        return configure(
+        return changeConfiguration(
                 RatisConfig.peers(VoterConfiguration.of(from.current())),
                 RatisConfig.peers(VoterConfiguration.of(to)));
     }
@@ -345,12 +345,12 @@ public final class VoterRequestHandler {
      * Submits a configuration change. An unchanged configuration is submitted too, because only the
      * leader can tell whether it is committed.
      */
-    private CompletableFuture<VoterResponse> configure(List<RaftPeer> from, List<RaftPeer> to) {
+    private CompletableFuture<VoterResponse> changeConfiguration(List<RaftPeer> from, List<RaftPeer> to) {
         var request =
                 new SetConfigurationRequest(
                         clientId,
                         server.getId(),
-                        RatisConfig.GROUP,
+                        RatisConfig.GROUP_ID,
                         callIds.incrementAndGet(),
                         SetConfigurationRequest.Arguments.newBuilder()
                                 .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
@@ -381,7 +381,7 @@ public final class VoterRequestHandler {
         }
         var cause =
                 failure != null
-                        ? Failures.unwrap(failure)
+                        ? FutureFailures.unwrap(failure)
                         : reply == null ? null : reply.getException();
         return switch (cause) {
             case StateMachineException stateMachineFailure ->

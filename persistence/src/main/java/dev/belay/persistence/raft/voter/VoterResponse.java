@@ -47,9 +47,9 @@ public sealed interface VoterResponse {
 
     /**
      * The response to a rollback check. It holds the counter previously recorded for the asking
-     * voter (see {@link VoterAges}).
+     * voter (see {@link FreshnessCounters}).
      */
-    record Age(long recordedAge) implements VoterResponse {}
+    record FreshnessCounter(long recordedCounter) implements VoterResponse {}
 
     int READ = 1;
     int APPLIED = 2;
@@ -57,7 +57,7 @@ public sealed interface VoterResponse {
     int FAILED = 4;
     int LOCAL_READ = 5;
     int LOG_STATE = 6;
-    int AGE = 7;
+    int FRESHNESS_COUNTER = 7;
 
     default byte[] toBytes() {
         var out = new WireWriter();
@@ -71,7 +71,7 @@ public sealed interface VoterResponse {
             case Failed(var reason) -> out.u8(FAILED).text(reason).toBytes();
             case LogState(var appliedIndex, var lastLogIndex, var reply) ->
                     out.u8(LOG_STATE).i64(appliedIndex).i64(lastLogIndex).bytes(reply).toBytes();
-            case Age(var recordedAge) -> out.u8(AGE).i64(recordedAge).toBytes();
+            case FreshnessCounter(var recordedCounter) -> out.u8(FRESHNESS_COUNTER).i64(recordedCounter).toBytes();
         };
     }
 
@@ -86,7 +86,7 @@ public sealed interface VoterResponse {
                     case LOCAL_READ -> new LocalRead(in.bytes());
                     case FAILED -> new Failed(in.text());
                     case LOG_STATE -> new LogState(in.i64(), in.i64(), in.bytes());
-                    case AGE -> new Age(in.i64());
+                    case FRESHNESS_COUNTER -> new FreshnessCounter(in.i64());
                     default -> throw new MalformedException("Unknown voter response type " + code);
                 };
         in.expectEnd();

@@ -16,7 +16,7 @@ import org.slf4j.LoggerFactory;
  * Those entries would be lost if the voter helped to elect a leader that also lacks them.
  *
  * <p>A participating voter periodically increments a counter, its <em>age</em>, and reports it to
- * the other voters ({@link VoterAges}). After a rollback, its age is lower than the value that they
+ * the other voters ({@link FreshnessCounters}). After a rollback, its age is lower than the value that they
  * have recorded. A starting voter therefore participates only after a majority, including itself,
  * has checked its age. The wait costs no availability, because Raft needs a majority anyway. A
  * rollback goes undetected if it only undoes changes made after the last report to that majority.
@@ -25,7 +25,7 @@ final class VoterRollbackDetector {
     private static final Logger LOG = LoggerFactory.getLogger(VoterRollbackDetector.class);
 
     /** Each increment costs a disk write on every voter. */
-    static final Duration AGE_INCREMENT_INTERVAL = Duration.ofSeconds(30);
+    static final Duration COUNTER_INCREMENT_INTERVAL = Duration.ofSeconds(30);
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
@@ -33,37 +33,37 @@ final class VoterRollbackDetector {
      * Added to the recorded age when a voter starts over, because an unreachable voter may have
      * recorded a slightly higher age.
      */
-    private static final long NEW_VOTER_AGE_MARGIN = 1000;
+    private static final long NEW_VOTER_COUNTER_MARGIN = 1000;
 
     private final JournalClient client;
-    private final VoterAges ages;
+    private final FreshnessCounters counters;
     private final String localVoterId;
-    private final boolean isNew;
+    private final boolean startedEmpty;
     private final boolean hasDynamicVoters;
     private final Runnable onRollback;
     private final Set<RaftPeerId> contactedVoters = ConcurrentHashMap.newKeySet();
-    private final Set<RaftPeerId> respondedVoters = ConcurrentHashMap.newKeySet();
-    private final CompletableFuture<Void> verified = new CompletableFuture<>();
+    private final Set<RaftPeerId> respondingVoters = ConcurrentHashMap.newKeySet();
+    private final CompletableFuture<Void> checkPassed = new CompletableFuture<>();
     private volatile boolean isRolledBack;
 
     /**
      * Creates a detector.
      *
-     * @param isNew whether the voter may start with an empty directory. It then takes its age from
+     * @param startedEmpty whether the voter may start with an empty directory. It then takes its age from
      *     the other voters' records.
      * @param onRollback called, possibly more than once, when a rollback is detected
      */
     VoterRollbackDetector(
             JournalClient client,
-            VoterAges ages,
+            FreshnessCounters counters,
             String localVoterId,
-            boolean isNew,
+            boolean startedEmpty,
             boolean hasDynamicVoters,
             Runnable onRollback) {
         this.client = client;
-        this.ages = ages;
+        this.counters = counters;
         this.localVoterId = localVoterId;
-        this.isNew = isNew;
+        this.startedEmpty = startedEmpty;
         this.hasDynamicVoters = hasDynamicVoters;
         this.onRollback = onRollback;
     }
@@ -78,7 +78,7 @@ final class VoterRollbackDetector {
     CompletableFuture<Void> start() {
         contactNewVoters();
         completeIfMajority();
-        return verified.thenRun(this::incrementAge);
+        return checkPassed.thenRun(this::incrementAndReportCounter);
     }
 
     /**
@@ -86,20 +86,20 @@ final class VoterRollbackDetector {
      * appear at any time.
      */
     private void contactNewVoters() {
-        client.otherVoters().stream().filter(contactedVoters::add).forEach(this::sendAgeWithRetry);
+        client.otherVoters().stream().filter(contactedVoters::add).forEach(this::sendCounterWithRetry);
     }
 
-    private void incrementAge() {
+    private void incrementAndReportCounter() {
         if (isRolledBack) {
             return;
         }
-        client.schedule(AGE_INCREMENT_INTERVAL, this::incrementAge);
+        client.schedule(COUNTER_INCREMENT_INTERVAL, this::incrementAndReportCounter);
         try {
-            ages.advanceTo(localVoterId, ages.get(localVoterId) + 1);
+            counters.advanceTo(localVoterId, counters.get(localVoterId) + 1);
             // Voters that have never responded are still covered by the retry loop.
             for (var peer : client.otherVoters()) {
-                if (respondedVoters.contains(peer)) {
-                    sendAge(peer, ages.get(localVoterId));
+                if (respondingVoters.contains(peer)) {
+                    sendCounter(peer, counters.get(localVoterId));
                 }
             }
             contactNewVoters();
@@ -108,29 +108,29 @@ final class VoterRollbackDetector {
         }
     }
 
-    private void sendAgeWithRetry(RaftPeerId peer) {
+    private void sendCounterWithRetry(RaftPeerId peer) {
         if (isRolledBack) {
             return;
         }
         try {
-            long age = ages.get(localVoterId);
+            long counter = counters.get(localVoterId);
             var _ =
-                    sendAge(peer, age)
+                    sendCounter(peer, counter)
                             .whenComplete((_, failure) -> {
                                 if (failure != null) {
-                                    client.schedule(RETRY_DELAY, () -> sendAgeWithRetry(peer));
-                                } else if (hasAgeIncreasedSince(age)) {
-                                    sendAgeWithRetry(peer);
+                                    client.schedule(RETRY_DELAY, () -> sendCounterWithRetry(peer));
+                                } else if (hasCounterIncreasedSince(counter)) {
+                                    sendCounterWithRetry(peer);
                                 }
                             });
         } catch (IOException e) {
-            verified.completeExceptionally(e);
+            checkPassed.completeExceptionally(e);
         }
     }
 
-    private boolean hasAgeIncreasedSince(long sentAge) {
+    private boolean hasCounterIncreasedSince(long sentCounter) {
         try {
-            return ages.get(localVoterId) > sentAge;
+            return counters.get(localVoterId) > sentCounter;
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -140,42 +140,42 @@ final class VoterRollbackDetector {
      * Sends the age. With dynamic membership, first fetches the peer's voter configuration, which
      * may be newer.
      */
-    private CompletableFuture<Void> sendAge(RaftPeerId peer, long age) {
+    private CompletableFuture<Void> sendCounter(RaftPeerId peer, long counter) {
         return (hasDynamicVoters
                         ? client.fetchConfiguration(peer)
                         : CompletableFuture.<Void>completedFuture(null))
-                .thenCompose(_ -> client.exchangeAge(peer, localVoterId, age))
-                .thenAccept(recordedAge -> onResponse(peer, recordedAge));
+                .thenCompose(_ -> client.exchangeFreshnessCounter(peer, localVoterId, counter))
+                .thenAccept(recordedCounter -> onResponse(peer, recordedCounter));
     }
 
-    private void onResponse(RaftPeerId peer, long recordedAge) {
+    private void onResponse(RaftPeerId peer, long recordedCounter) {
         try {
             // Compare with the current age, because responses can arrive out of order.
-            long age = ages.get(localVoterId);
-            if (recordedAge > age && !isNew) {
+            long counter = counters.get(localVoterId);
+            if (recordedCounter > counter && !startedEmpty) {
                 LOG.error(
                         "Rollback detected: {} last saw this voter's age counter at {}, but the value on disk is {}",
                         peer,
-                        recordedAge,
-                        age);
+                        recordedCounter,
+                        counter);
                 isRolledBack = true;
                 onRollback.run();
                 return;
             }
-            if (recordedAge > age) {
-                ages.advanceTo(localVoterId, recordedAge + NEW_VOTER_AGE_MARGIN);
+            if (recordedCounter > counter) {
+                counters.advanceTo(localVoterId, recordedCounter + NEW_VOTER_COUNTER_MARGIN);
             }
         } catch (IOException e) {
             throw new UncheckedIOException("Cannot read or save this voter's age counter", e);
         }
-        respondedVoters.add(peer);
+        respondingVoters.add(peer);
         contactNewVoters();
         completeIfMajority();
     }
 
     private void completeIfMajority() {
-        if (!isRolledBack && client.isMajorityWithSelf(respondedVoters)) {
-            verified.complete(null);
+        if (!isRolledBack && client.isMajorityWithSelf(respondingVoters)) {
+            checkPassed.complete(null);
         }
     }
 }

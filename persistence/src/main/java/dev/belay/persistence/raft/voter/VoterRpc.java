@@ -90,7 +90,7 @@ final class VoterRpc implements RpcType {
             var grpcServices =
                     (GrpcServicesImpl) grpc.newRaftServerRpc(withInterceptor(server, permit));
             services = grpcServices;
-            return guardVoteRequests(grpcServices);
+            return requirePermitForVoteRequests(grpcServices);
         }
 
         @Override
@@ -99,7 +99,7 @@ final class VoterRpc implements RpcType {
         }
 
         /** Blocks outgoing vote requests unless this voter is permitted to participate. */
-        private RaftServerRpc guardVoteRequests(GrpcServicesImpl grpcServices) {
+        private RaftServerRpc requirePermitForVoteRequests(GrpcServicesImpl grpcServices) {
             return proxy(
                     RaftServerRpc.class,
                     (_, method, arguments) -> {
@@ -162,7 +162,7 @@ final class VoterRpc implements RpcType {
             @Override
             public long flushedIndex() {
                 try {
-                    return server.getDivision(RatisConfig.GROUP).getRaftLog().getFlushIndex();
+                    return server.getDivision(RatisConfig.GROUP_ID).getRaftLog().getFlushIndex();
                 } catch (IOException e) {
                     throw new UncheckedIOException(e);
                 }
@@ -170,7 +170,7 @@ final class VoterRpc implements RpcType {
 
             @Override
             public boolean isInTerm(long term) throws IOException {
-                var division = server.getDivision(RatisConfig.GROUP);
+                var division = server.getDivision(RatisConfig.GROUP_ID);
                 return division.getInfo().getCurrentTerm() == term
                         && division.getRaftLog().loadMetadata().getTerm() >= term;
             }
@@ -215,7 +215,7 @@ final class VoterRpc implements RpcType {
             }
             if (method.getName().equals("appendEntriesAsync")
                     && request instanceof AppendEntriesRequestProto append) {
-                return append(capLeaderCommit(append));
+                return appendDurably(capLeaderCommit(append));
             }
             if (request instanceof InstallSnapshotRequestProto install
                     && install.getSnapshotChunk().getDone()) {
@@ -231,7 +231,7 @@ final class VoterRpc implements RpcType {
          * respond to requests for the new ID.
          */
         private boolean isForAnotherVoter(@Nullable Object request) {
-            var voter =
+            var recipient =
                     switch (request) {
                         case AppendEntriesRequestProto append ->
                                 append.getServerRequest().getReplyId();
@@ -242,10 +242,10 @@ final class VoterRpc implements RpcType {
                                 VoterRequestHandler.addressee(clientRequest);
                         case null, default -> ByteString.EMPTY;
                     };
-            return !voter.isEmpty() && !RaftPeerId.valueOf(voter).equals(server.getId());
+            return !recipient.isEmpty() && !RaftPeerId.valueOf(recipient).equals(server.getId());
         }
 
-        private CompletableFuture<AppendEntriesReplyProto> append(AppendEntriesRequestProto request)
+        private CompletableFuture<AppendEntriesReplyProto> appendDurably(AppendEntriesRequestProto request)
                 throws IOException {
             // A request without entries is a heartbeat, and acknowledges nothing.
             return request.getEntriesCount() == 0

@@ -53,8 +53,8 @@ public final class GoldenFiles {
             if (sample == null) {
                 problems.add(manifest + ": no sample is given");
             } else if (Files.exists(file)) {
-                compare(codec, manifest, file, sample, problems);
-            } else if (codec.isUpcast(manifest)) {
+                checkFileMatchesSample(codec, manifest, file, sample, problems);
+            } else if (codec.isLegacyManifest(manifest)) {
                 problems.add(manifest + ": missing golden file for a legacy format: " + file);
             } else if (writeMissing) {
                 write(file, codec.toBytes(sample, manifest));
@@ -68,7 +68,7 @@ public final class GoldenFiles {
         }
     }
 
-    private static void compare(
+    private static void checkFileMatchesSample(
             KryoCodec codec, String manifest, Path file, Object sample, List<String> problems) {
         try {
             var actual = codec.fromBytes(Files.readAllBytes(file), manifest);

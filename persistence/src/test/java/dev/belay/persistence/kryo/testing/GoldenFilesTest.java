@@ -76,7 +76,7 @@ class GoldenFilesTest {
     }
 
     @Test
-    void detectsFileWithoutManifest() {
+    void detectsFileWhoseManifestIsNoLongerRegistered() {
         GoldenFiles.check(V1_TYPES, directory, V1_SAMPLES, true);
         List<KryoTypes> typesWithoutUpcast =
                 List.of(registry -> registry.persisted(1001, "test.Event/2", EventV2.class));

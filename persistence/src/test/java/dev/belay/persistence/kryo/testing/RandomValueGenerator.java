@@ -163,17 +163,17 @@ public final class RandomValueGenerator {
         return candidates.get(random.nextInt(candidates.size()));
     }
 
-    private static Constructor<?> canonicalConstructor(Class<?> record) {
+    private static Constructor<?> canonicalConstructor(Class<?> type) {
         try {
             var constructor =
-                    record.getDeclaredConstructor(
-                            Arrays.stream(record.getRecordComponents())
+                    type.getDeclaredConstructor(
+                            Arrays.stream(type.getRecordComponents())
                                     .map(RecordComponent::getType)
                                     .toArray(Class<?>[]::new));
             constructor.setAccessible(true);
             return constructor;
         } catch (NoSuchMethodException e) {
-            throw new IllegalArgumentException("Expected a record, but got " + record, e);
+            throw new IllegalArgumentException("Expected a record, but got " + type, e);
         }
     }
 

@@ -17,7 +17,7 @@ public final class ReleaseClassLoader extends URLClassLoader {
         super("released", jars, ReleaseClassLoader.class.getClassLoader());
     }
 
-    public static ReleaseClassLoader forLastRelease() {
+    public static ReleaseClassLoader forPreviousRelease() {
         var releaseDirectory =
                 Objects.requireNonNull(
                         System.getenv("BELAY_RELEASE"), "Run this test with ./belay test");

@@ -116,7 +116,7 @@ class CodecTest {
                 new VoterResponse.Failed("reason"),
                 new VoterResponse.LocalRead(BYTES),
                 new VoterResponse.LogState(6, -1, BYTES),
-                new VoterResponse.Age(7));
+                new VoterResponse.FreshnessCounter(7));
     }
 
     @ParameterizedTest
@@ -140,9 +140,9 @@ class CodecTest {
     @Test
     void corruptInputDecodesOrThrowsMalformedException() {
         var random = new Random(1);
-        var seeds = commands().stream().map(CodecTest::encode).toList();
+        var validEncodings = commands().stream().map(CodecTest::encode).toList();
         for (int i = 0; i < 20_000; i++) {
-            var bytes = seeds.get(i % seeds.size()).clone();
+            var bytes = validEncodings.get(i % validEncodings.size()).clone();
             for (int flips = 1 + random.nextInt(3); flips > 0; flips--) {
                 bytes[random.nextInt(bytes.length)] = (byte) random.nextInt();
             }

@@ -34,7 +34,7 @@ class JournalLogicTest {
     @TempDir Path directory;
     private JournalStore store;
     private JournalLogic logic;
-    private long index;
+    private long raftIndex;
 
     @BeforeEach
     void open() throws IOException {
@@ -47,9 +47,9 @@ class JournalLogicTest {
         store.close();
     }
 
-    private JournalReply apply(UUID id, Command command) {
+    private JournalReply apply(UUID requestId, Command command) {
         return ReplyCodec.decode(
-                logic.apply(++index, CommandCodec.encode(new CommandCodec.Request(id, command))));
+                logic.apply(++raftIndex, CommandCodec.encode(new CommandCodec.Request(requestId, command))));
     }
 
     private JournalReply apply(Command command) {
@@ -57,20 +57,20 @@ class JournalLogicTest {
     }
 
     private JournalReply append(
-            String id, long firstSequenceNr, int count, JournalGuard... guards) {
+            String entityId, long firstSequenceNr, int count, JournalGuard... guards) {
         var events =
                 java.util.stream.LongStream.range(firstSequenceNr, firstSequenceNr + count)
-                        .mapToObj(i -> new StoredEvent(i, bytes(id + "-" + i)))
+                        .mapToObj(i -> new StoredEvent(i, bytes(entityId + "-" + i)))
                         .toList();
-        return apply(new Command.Append(id, "w", id.startsWith("vm|"), events, List.of(guards)));
+        return apply(new Command.Append(entityId, "w", entityId.startsWith("vm|"), events, List.of(guards)));
     }
 
     private static byte[] bytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
     }
 
-    private long highestSequenceNr(String id) {
-        return ((JournalReply.HighestSequenceNr) logic.query(new Query.HighestSequenceNr(id)))
+    private long highestSequenceNr(String entityId) {
+        return ((JournalReply.HighestSequenceNr) logic.query(new Query.HighestSequenceNr(entityId)))
                 .sequenceNr();
     }
 
@@ -79,28 +79,28 @@ class JournalLogicTest {
                 .entries();
     }
 
-    private Verdict renew(long incarnation) {
+    private Verdict renewLease(long incarnation) {
         return ((JournalReply.Lease) logic.query(new Query.RenewLease("alpha", incarnation)))
                 .verdict();
     }
 
-    private static JournalGuard grants(long incarnation) {
+    private static JournalGuard grantGuard(long incarnation) {
         return new Grants(ALPHA, new Incarnation(incarnation));
     }
 
-    private static JournalGuard admits(long incarnation) {
+    private static JournalGuard admitGuard(long incarnation) {
         return new Admits(ALPHA, new Incarnation(incarnation));
     }
 
-    private static JournalGuard suspects(long incarnation) {
+    private static JournalGuard suspectGuard(long incarnation) {
         return new JournalGuard.Suspects(ALPHA, new Incarnation(incarnation));
     }
 
-    private static JournalGuard trusts(long incarnation) {
+    private static JournalGuard trustGuard(long incarnation) {
         return new JournalGuard.Trusts(ALPHA, new Incarnation(incarnation));
     }
 
-    private static JournalGuard fences(long incarnation) {
+    private static JournalGuard fenceGuard(long incarnation) {
         return new Fences(ALPHA, new Incarnation(incarnation));
     }
 
@@ -159,19 +159,19 @@ class JournalLogicTest {
 
         @Test
         void retryOfRefusedRequestIsRefusedAgain() {
-            var id = UUID.randomUUID();
+            var requestId = UUID.randomUUID();
             var guardedAppend =
                     new Command.Append(
                             "vm|a",
                             "w",
                             true,
                             List.of(new StoredEvent(1, bytes("x"))),
-                            List.of(grants(1)));
-            var refusal = apply(id, guardedAppend);
+                            List.of(grantGuard(1)));
+            var refusal = apply(requestId, guardedAppend);
             assertThat(refusal).isInstanceOf(JournalReply.GuardRefused.class);
-            append("server|alpha", 1, 1, admits(1));
+            append("server|alpha", 1, 1, admitGuard(1));
             // The entity has received a rejection, so a delayed duplicate must not store the event.
-            assertThat(apply(id, guardedAppend)).isEqualTo(refusal);
+            assertThat(apply(requestId, guardedAppend)).isEqualTo(refusal);
             assertThat(highestSequenceNr("vm|a")).isZero();
         }
 
@@ -185,7 +185,7 @@ class JournalLogicTest {
         }
 
         @Test
-        void rejectsMalformedAppendWithoutChanges() {
+        void rejectsMalformedAppendAndStoresNothing() {
             assertThat(append("vm|a", 0, 1)).isInstanceOf(JournalReply.Malformed.class);
             assertThat(append("vm|\0", 1, 1)).isInstanceOf(JournalReply.Malformed.class);
             assertThat(store.map(Table.EVENTS)).isEmpty();
@@ -196,16 +196,16 @@ class JournalLogicTest {
     class Versions {
         @Test
         void defaultsToFirstVersion() {
-            assertThat(logic.version()).isEqualTo(ClusterVersion.FIRST);
+            assertThat(logic.clusterVersion()).isEqualTo(ClusterVersion.FIRST);
         }
 
         @Test
         void versionAdvancesAndNeverDecreases() {
             assertThat(apply(new Command.UpgradeVersion(2))).isEqualTo(DONE);
-            assertThat(logic.version()).isEqualTo(2);
+            assertThat(logic.clusterVersion()).isEqualTo(2);
             assertThat(apply(new Command.UpgradeVersion(2))).isEqualTo(DONE);
             assertThat(apply(new Command.UpgradeVersion(1))).isEqualTo(DONE);
-            assertThat(logic.version()).isEqualTo(2);
+            assertThat(logic.clusterVersion()).isEqualTo(2);
         }
 
         /** Other voters may support the command, so skipping it would make this voter diverge. */
@@ -237,97 +237,97 @@ class JournalLogicTest {
     @Nested
     class Guards {
         @Test
-        void onlyNewestAdmittedIncarnationGetsRunRight() {
-            assertThat(append("vm|a", 1, 1, grants(1)))
+        void onlyNewestAdmittedIncarnationCanStartVms() {
+            assertThat(append("vm|a", 1, 1, grantGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("server|alpha", 1, 1, admits(1))).isEqualTo(DONE);
-            assertThat(append("vm|a", 1, 1, grants(1))).isEqualTo(DONE);
-            assertThat(append("server|alpha", 2, 1, admits(2))).isEqualTo(DONE);
-            assertThat(append("vm|a", 2, 1, grants(1)))
+            assertThat(append("server|alpha", 1, 1, admitGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 1, 1, grantGuard(1))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 2, 1, admitGuard(2))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, grantGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("vm|a", 2, 1, grants(3)))
+            assertThat(append("vm|a", 2, 1, grantGuard(3)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("vm|a", 2, 1, grants(2))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, grantGuard(2))).isEqualTo(DONE);
         }
 
         @Test
-        void fencedServerGetsNoRunRightUntilNextIncarnation() {
-            append("server|alpha", 1, 1, admits(1));
-            assertThat(append("server|alpha", 2, 1, fences(1))).isEqualTo(DONE);
-            assertThat(append("vm|a", 1, 1, grants(1)))
+        void fencedServerCannotStartVmsUntilNextIncarnation() {
+            append("server|alpha", 1, 1, admitGuard(1));
+            assertThat(append("server|alpha", 2, 1, fenceGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 1, 1, grantGuard(1)))
                     .isEqualTo(
                             new JournalReply.GuardRefused(
                                     "Grants[server=alpha, incarnation=#1] does not hold: alpha is fenced up to #1"));
-            assertThat(append("server|alpha", 3, 1, admits(1)))
+            assertThat(append("server|alpha", 3, 1, admitGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("server|alpha", 3, 1, admits(2))).isEqualTo(DONE);
-            assertThat(append("vm|a", 1, 1, grants(2))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 3, 1, admitGuard(2))).isEqualTo(DONE);
+            assertThat(append("vm|a", 1, 1, grantGuard(2))).isEqualTo(DONE);
         }
 
         @Test
         void fencingAlwaysSucceedsAndIsPermanent() {
-            assertThat(append("server|alpha", 1, 1, fences(5))).isEqualTo(DONE);
-            assertThat(append("server|alpha", 2, 1, fences(3))).isEqualTo(DONE);
-            assertThat(append("server|alpha", 3, 1, admits(5)))
+            assertThat(append("server|alpha", 1, 1, fenceGuard(5))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 2, 1, fenceGuard(3))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 3, 1, admitGuard(5)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            assertThat(append("server|alpha", 3, 1, admits(6))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 3, 1, admitGuard(6))).isEqualTo(DONE);
         }
 
         @Test
         void evaluatesGuardsOfOneAppendInOrder() {
-            assertThat(append("vm|a", 1, 1, admits(1), grants(1))).isEqualTo(DONE);
-            assertThat(append("vm|a", 2, 1, fences(1), grants(1)))
+            assertThat(append("vm|a", 1, 1, admitGuard(1), grantGuard(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, fenceGuard(1), grantGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
             // The refused append had no effect, so the server is not fenced.
-            assertThat(append("vm|a", 2, 1, grants(1))).isEqualTo(DONE);
+            assertThat(append("vm|a", 2, 1, grantGuard(1))).isEqualTo(DONE);
         }
 
         @Test
-        void suspectServerGetsNoRunRightOrLeaseUntilTrusted() {
-            append("server|alpha", 1, 1, admits(1));
-            assertThat(append("server|alpha", 2, 1, suspects(1))).isEqualTo(DONE);
-            assertThat(renew(1)).isEqualTo(Verdict.DOUBTED);
-            assertThat(append("vm|a", 1, 1, grants(1)))
+        void suspicionBlocksVmStartsAndLeasesUntilCleared() {
+            append("server|alpha", 1, 1, admitGuard(1));
+            assertThat(append("server|alpha", 2, 1, suspectGuard(1))).isEqualTo(DONE);
+            assertThat(renewLease(1)).isEqualTo(Verdict.DOUBTED);
+            assertThat(append("vm|a", 1, 1, grantGuard(1)))
                     .isEqualTo(
                             new JournalReply.GuardRefused(
                                     "Grants[server=alpha, incarnation=#1] does not hold: alpha is doubted"));
-            assertThat(append("server|alpha", 3, 1, trusts(1))).isEqualTo(DONE);
-            assertThat(renew(1)).isEqualTo(Verdict.GRANTED);
-            assertThat(append("vm|a", 1, 1, grants(1))).isEqualTo(DONE);
+            assertThat(append("server|alpha", 3, 1, trustGuard(1))).isEqualTo(DONE);
+            assertThat(renewLease(1)).isEqualTo(Verdict.GRANTED);
+            assertThat(append("vm|a", 1, 1, grantGuard(1))).isEqualTo(DONE);
         }
 
         @Test
         void fencedOrReplacedIncarnationCannotBeSuspectedOrTrusted() {
-            append("server|alpha", 1, 1, admits(1));
-            append("server|alpha", 2, 1, suspects(1));
-            append("server|alpha", 3, 1, fences(1));
-            assertThat(renew(1)).isEqualTo(Verdict.FENCED);
-            assertThat(append("server|alpha", 4, 1, trusts(1)))
+            append("server|alpha", 1, 1, admitGuard(1));
+            append("server|alpha", 2, 1, suspectGuard(1));
+            append("server|alpha", 3, 1, fenceGuard(1));
+            assertThat(renewLease(1)).isEqualTo(Verdict.FENCED);
+            assertThat(append("server|alpha", 4, 1, trustGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
-            append("server|alpha", 4, 1, admits(2));
-            assertThat(renew(2)).isEqualTo(Verdict.GRANTED);
-            assertThat(append("server|alpha", 5, 1, suspects(1)))
+            append("server|alpha", 4, 1, admitGuard(2));
+            assertThat(renewLease(2)).isEqualTo(Verdict.GRANTED);
+            assertThat(append("server|alpha", 5, 1, suspectGuard(1)))
                     .isInstanceOf(JournalReply.GuardRefused.class);
         }
 
         @Test
         void leaseVerdictReflectsAdmissionAndFencing() {
-            assertThat(renew(1)).isEqualTo(Verdict.UNKNOWN);
-            append("server|alpha", 1, 1, admits(2));
-            assertThat(renew(1)).isEqualTo(Verdict.FENCED);
-            assertThat(renew(2)).isEqualTo(Verdict.GRANTED);
-            assertThat(renew(3)).isEqualTo(Verdict.UNKNOWN);
-            append("server|alpha", 2, 1, fences(2));
-            assertThat(renew(2)).isEqualTo(Verdict.FENCED);
-            assertThat(renew(0)).isEqualTo(Verdict.UNKNOWN);
+            assertThat(renewLease(1)).isEqualTo(Verdict.UNKNOWN);
+            append("server|alpha", 1, 1, admitGuard(2));
+            assertThat(renewLease(1)).isEqualTo(Verdict.FENCED);
+            assertThat(renewLease(2)).isEqualTo(Verdict.GRANTED);
+            assertThat(renewLease(3)).isEqualTo(Verdict.UNKNOWN);
+            append("server|alpha", 2, 1, fenceGuard(2));
+            assertThat(renewLease(2)).isEqualTo(Verdict.FENCED);
+            assertThat(renewLease(0)).isEqualTo(Verdict.UNKNOWN);
         }
     }
 
     /** Tests when a node gets permission to create a new Pekko cluster. */
     @Nested
-    class Founding {
-        private final UUID runA = UUID.randomUUID();
-        private final UUID runB = UUID.randomUUID();
+    class FoundingPermission {
+        private final UUID runIdA = UUID.randomUUID();
+        private final UUID runIdB = UUID.randomUUID();
 
         private void boot(String... nodes) {
             for (var node : nodes) {
@@ -341,80 +341,80 @@ class JournalLogicTest {
 
         @Test
         void requiresMajorityOfVotersToHaveBooted() {
-            apply(new Command.RecordBoot("a", runA));
+            apply(new Command.RecordBoot("a", runIdA));
             boot("x", "y"); // These nodes are not voters.
-            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
             boot("b");
-            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
             assertThat(logic.generation()).isEqualTo(1);
         }
 
         @Test
-        void needsAllVotersWhenRequested() {
-            apply(new Command.RecordBoot("a", runA));
+        void canRequireAllVotersToHaveBooted() {
+            apply(new Command.RecordBoot("a", runIdA));
             boot("b");
-            assertThat(apply(new Command.FoundCluster("a", runA, true)))
+            assertThat(apply(new Command.FoundCluster("a", runIdA, true)))
                     .isInstanceOf(JournalReply.FoundingRefused.class);
             boot("c");
-            assertThat(apply(new Command.FoundCluster("a", runA, true)))
+            assertThat(apply(new Command.FoundCluster("a", runIdA, true)))
                     .isEqualTo(new JournalReply.FoundingGranted(1));
         }
 
         @Test
         void isGrantedOnceWhenThreeVotersBootTogether() {
-            apply(new Command.RecordBoot("a", runA));
-            apply(new Command.RecordBoot("b", runB));
+            apply(new Command.RecordBoot("a", runIdA));
+            apply(new Command.RecordBoot("b", runIdB));
             boot("c");
-            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
-            assertThat(requestFounding("b", runB)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            assertThat(requestFounding("b", runIdB)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
         void isGrantedAgainWhenFounderRetries() {
-            apply(new Command.RecordBoot("a", runA));
+            apply(new Command.RecordBoot("a", runIdA));
             boot("b");
-            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
-            assertThat(requestFounding("a", runA)).isEqualTo(new JournalReply.FoundingGranted(1));
-            apply(new Command.RecordJoin("a", runA));
-            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            assertThat(requestFounding("a", runIdA)).isEqualTo(new JournalReply.FoundingGranted(1));
+            apply(new Command.RecordJoin("a", runIdA));
+            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
-        void isRefusedToOutdatedProcess() {
-            apply(new Command.RecordBoot("a", runA));
+        void isRefusedForRunIdOfEarlierBoot() {
+            apply(new Command.RecordBoot("a", runIdA));
             boot("a", "b", "c");
-            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
         }
 
         @Test
         void isRefusedUntilMajorityOfExistingClusterReboots() {
-            apply(new Command.RecordBoot("a", runA));
-            apply(new Command.RecordBoot("b", runB));
-            requestFounding("a", runA);
-            apply(new Command.RecordJoin("a", runA));
-            apply(new Command.RecordJoin("b", runB));
-            var runC = UUID.randomUUID();
-            apply(new Command.RecordBoot("c", runC));
-            assertThat(requestFounding("c", runC)).isInstanceOf(JournalReply.FoundingRefused.class);
+            apply(new Command.RecordBoot("a", runIdA));
+            apply(new Command.RecordBoot("b", runIdB));
+            requestFounding("a", runIdA);
+            apply(new Command.RecordJoin("a", runIdA));
+            apply(new Command.RecordJoin("b", runIdB));
+            var runIdC = UUID.randomUUID();
+            apply(new Command.RecordBoot("c", runIdC));
+            assertThat(requestFounding("c", runIdC)).isInstanceOf(JournalReply.FoundingRefused.class);
             boot("a", "b");
-            assertThat(requestFounding("c", runC)).isEqualTo(new JournalReply.FoundingGranted(2));
+            assertThat(requestFounding("c", runIdC)).isEqualTo(new JournalReply.FoundingGranted(2));
         }
 
         @Test
         void ignoresDelayedDuplicateOfEarlierBoot() {
-            apply(new Command.RecordBoot("a", runA));
+            apply(new Command.RecordBoot("a", runIdA));
             boot("b");
-            requestFounding("a", runA);
-            apply(new Command.RecordJoin("a", runA));
-            apply(new Command.RecordBoot("a", runA));
+            requestFounding("a", runIdA);
+            apply(new Command.RecordJoin("a", runIdA));
+            apply(new Command.RecordBoot("a", runIdA));
             boot("b");
-            assertThat(requestFounding("a", runA)).isInstanceOf(JournalReply.FoundingRefused.class);
-            apply(new Command.RecordBoot("a", runB));
-            apply(new Command.RecordJoin("a", runB));
-            apply(new Command.RecordBoot("a", runA));
-            var newRunOfB = UUID.randomUUID();
-            apply(new Command.RecordBoot("b", newRunOfB));
-            assertThat(requestFounding("b", newRunOfB))
+            assertThat(requestFounding("a", runIdA)).isInstanceOf(JournalReply.FoundingRefused.class);
+            apply(new Command.RecordBoot("a", runIdB));
+            apply(new Command.RecordJoin("a", runIdB));
+            apply(new Command.RecordBoot("a", runIdA));
+            var newRunIdB = UUID.randomUUID();
+            apply(new Command.RecordBoot("b", newRunIdB));
+            assertThat(requestFounding("b", newRunIdB))
                     .isInstanceOf(JournalReply.FoundingRefused.class);
         }
     }

@@ -23,9 +23,9 @@ class JournalStoreTest {
 
     private static void append(JournalStore store, long index) {
         var logic = new JournalLogic(store, List.of("a"));
-        var append = TestVoters.event("vm|a", index, new byte[EVENT_BYTES]);
+        var command = TestVoters.appendCommand("vm|a", index, new byte[EVENT_BYTES]);
         logic.apply(
-                index, CommandCodec.encode(new CommandCodec.Request(UUID.randomUUID(), append)));
+                index, CommandCodec.encode(new CommandCodec.Request(UUID.randomUUID(), command)));
         store.setLastApplied(TermIndex.valueOf(1, index));
     }
 
@@ -72,11 +72,11 @@ class JournalStoreTest {
                     store.commit();
                 }
             }
-            long growth = usedHeap() - initialHeap;
-            assertThat(growth).isLessThan((long) eventCount * EVENT_BYTES / 3);
+            long heapGrowth = usedHeap() - initialHeap;
+            assertThat(heapGrowth).isLessThan((long) eventCount * EVENT_BYTES / 3);
             var logic = new JournalLogic(store, List.of("a"));
-            var page = new Query.Events("vm|a", 4000, 4001, 10, 1 << 20);
-            assertThat(((JournalReply.Events) logic.query(page)).events()).hasSize(2);
+            var query = new Query.Events("vm|a", 4000, 4001, 10, 1 << 20);
+            assertThat(((JournalReply.Events) logic.query(query)).events()).hasSize(2);
         }
     }
 
@@ -91,12 +91,12 @@ class JournalStoreTest {
     @Test
     void snapshotContainsStateAsOfViewCreation() throws IOException {
         var snapshot = directory.resolve("snapshot");
-        var copy = directory.resolve("copy.mv");
+        var restoredFile = directory.resolve("copy.mv");
         try (var store = JournalStore.open(directory.resolve("journal.mv"))) {
             for (int i = 1; i <= 50; i++) {
                 append(store, i);
             }
-            try (var view = store.view()) {
+            try (var view = store.openView()) {
                 for (int i = 51; i <= 500; i++) {
                     append(store, i);
                     store.commit();
@@ -105,8 +105,8 @@ class JournalStoreTest {
                 SnapshotFile.write(view, snapshot);
             }
         }
-        SnapshotFile.restore(snapshot, copy);
-        try (var restored = JournalStore.open(copy)) {
+        SnapshotFile.restore(snapshot, restoredFile);
+        try (var restored = JournalStore.open(restoredFile)) {
             assertThat(restored.lastApplied()).contains(TermIndex.valueOf(1, 50));
             assertThat(restored.map(Table.EVENTS)).hasSize(50);
             assertThat(restored.map(Table.REQUESTS)).hasSize(50);

@@ -41,8 +41,8 @@ class StoreDirectoryTest {
 
     private JournalStore openStore(Path snapshot) throws IOException {
         // Read the checksum from the MD5 file, as Ratis does after a restart.
-        var digest = MD5FileUtil.readStoredMd5ForFile(snapshot.toFile());
-        var info = new SingleFileSnapshotInfo(new FileInfo(snapshot, digest), LAST_APPLIED);
+        var checksum = MD5FileUtil.readStoredMd5ForFile(snapshot.toFile());
+        var info = new SingleFileSnapshotInfo(new FileInfo(snapshot, checksum), LAST_APPLIED);
         return new StoreDirectory(directory.resolve("store")).open(Optional.of(info));
     }
 
@@ -51,7 +51,7 @@ class StoreDirectoryTest {
         try (var store = JournalStore.open(directory.resolve("other.mv"))) {
             store.map(Table.EVENTS).put("vm|a", EVENT);
             store.setLastApplied(LAST_APPLIED);
-            try (var view = store.view()) {
+            try (var view = store.openView()) {
                 SnapshotFile.write(view, snapshot);
             }
         }

@@ -52,9 +52,9 @@ class AcknowledgedEntriesTest {
     private static final Duration TIMEOUT = Duration.ofMinutes(1);
 
     /** Slow to write, but still within the request size limit. */
-    private static final int LARGE_BYTES = 4_000_000;
+    private static final int LARGE_ENTRY_BYTES = 4_000_000;
 
-    private static final int SMALL_BYTES = 100;
+    private static final int SMALL_ENTRY_BYTES = 100;
     private static final long NOTHING_COMMITTED = RaftLog.INVALID_LOG_INDEX;
 
     /** The reply to an append, and the state of the voter's log at the time of the reply. */
@@ -64,19 +64,19 @@ class AcknowledgedEntriesTest {
     private final List<ServerSocket> unresponsiveSockets = new ArrayList<>();
     private RaftServer voter;
     private RaftServer.Division division;
-    private RaftLog log;
+    private RaftLog raftLog;
     private ManagedChannel channel;
 
     @BeforeEach
     void start(@TempDir Path directory) throws Exception {
         var settings = TestVoters.createUnstarted(directory, 3, defaults -> defaults).settings("c");
         var address = Objects.requireNonNull(settings.voters().get("c"));
-        int port = port(address);
+        int port = portOf(address);
         // Voters "a" and "b" accept connections, but never reply to vote requests.
         for (var leader : List.of("a", "b")) {
             unresponsiveSockets.add(
                     new ServerSocket(
-                            port(Objects.requireNonNull(settings.voters().get(leader))),
+                            portOf(Objects.requireNonNull(settings.voters().get(leader))),
                             0,
                             InetAddress.getLoopbackAddress()));
         }
@@ -92,8 +92,8 @@ class AcknowledgedEntriesTest {
                         .setOption(RaftStorage.StartupOption.FORMAT)
                         .build();
         voter.start();
-        division = voter.getDivision(RatisConfig.GROUP);
-        log = division.getRaftLog();
+        division = voter.getDivision(RatisConfig.GROUP_ID);
+        raftLog = division.getRaftLog();
         channel = Grpc.newChannelBuilder(address, InsecureChannelCredentials.create()).build();
     }
 
@@ -106,17 +106,17 @@ class AcknowledgedEntriesTest {
         }
     }
 
-    private static int port(String address) {
+    private static int portOf(String address) {
         return Integer.parseInt(address.split(":")[1]);
     }
 
     @Test
     void storesAllEntriesWhenLongerBatchOverlapsPendingBatch() throws Exception {
         for (int firstIndex = 0; firstIndex < 2 * ROUNDS; firstIndex += 2) {
-            var pendingAppend = send("a", 1, firstIndex, LARGE_BYTES);
+            var pendingAppend = sendAppend("a", 1, firstIndex, LARGE_ENTRY_BYTES);
             awaitInMemory(firstIndex);
 
-            var longerAppend = send("a", 1, firstIndex, LARGE_BYTES, SMALL_BYTES);
+            var longerAppend = sendAppend("a", 1, firstIndex, LARGE_ENTRY_BYTES, SMALL_ENTRY_BYTES);
 
             assertThat(awaitSuccess(longerAppend).nextIndex()).isEqualTo(firstIndex + 2);
             awaitSuccess(pendingAppend);
@@ -128,12 +128,12 @@ class AcknowledgedEntriesTest {
         for (int firstIndex = 0; firstIndex < ROUNDS; firstIndex++) {
             // Voter "a" leads in odd terms, and "b" in even terms.
             long term = 2 * firstIndex + 1;
-            var oldAppend = send("a", term, firstIndex, LARGE_BYTES);
+            var oldAppend = sendAppend("a", term, firstIndex, LARGE_ENTRY_BYTES);
             awaitInMemory(firstIndex);
 
-            awaitSuccess(send("b", term + 1, firstIndex, SMALL_BYTES));
+            awaitSuccess(sendAppend("b", term + 1, firstIndex, SMALL_ENTRY_BYTES));
 
-            assertThat(log.getTermIndex(firstIndex).getTerm()).isEqualTo(term + 1);
+            assertThat(raftLog.getTermIndex(firstIndex).getTerm()).isEqualTo(term + 1);
             // The old append may succeed or fail, but must complete.
             oldAppend.handle((_, _) -> true).get(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
@@ -142,10 +142,10 @@ class AcknowledgedEntriesTest {
     @Test
     void flushesResentEntryBeforeAcknowledging() throws Exception {
         for (int firstIndex = 0; firstIndex < 2 * ROUNDS; firstIndex += 2) {
-            var pendingAppend = send("a", 1, firstIndex, LARGE_BYTES, SMALL_BYTES);
+            var pendingAppend = sendAppend("a", 1, firstIndex, LARGE_ENTRY_BYTES, SMALL_ENTRY_BYTES);
             awaitInMemory(firstIndex + 1);
 
-            var resentAppend = send("a", 1, firstIndex + 1, SMALL_BYTES);
+            var resentAppend = sendAppend("a", 1, firstIndex + 1, SMALL_ENTRY_BYTES);
 
             assertThat(awaitSuccess(resentAppend).flushedIndex())
                     .isGreaterThanOrEqualTo(firstIndex + 1);
@@ -163,9 +163,9 @@ class AcknowledgedEntriesTest {
         for (int round = 0; round < ROUNDS; round++) {
             await().atMost(TIMEOUT).until(() -> division.getInfo().isCandidate());
             long term = division.getInfo().getCurrentTerm() + 1;
-            var lastEntry = Optional.ofNullable(log.getLastEntryTermIndex());
+            var lastEntry = Optional.ofNullable(raftLog.getLastEntryTermIndex());
 
-            var lateAppend = send("b", term, (int) log.getNextIndex(), SMALL_BYTES);
+            var lateAppend = sendAppend("b", term, (int) raftLog.getNextIndex(), SMALL_ENTRY_BYTES);
             spinUntil(() -> division.getInfo().getCurrentTerm() == term);
             boolean granted = grantsVoteTo("a", term + 1, lastEntry);
 
@@ -183,26 +183,26 @@ class AcknowledgedEntriesTest {
      */
     @Test
     void heartbeatDoesNotCommitEntryThatLeaderLacks() throws Exception {
-        awaitSuccess(send("a", 1, 0, SMALL_BYTES));
+        awaitSuccess(sendAppend("a", 1, 0, SMALL_ENTRY_BYTES));
 
-        awaitSuccess(send(withCommitIndex(0, request("b", 2, 0))));
+        awaitSuccess(sendAppend(withCommitIndex(0, appendRequest("b", 2, 0))));
 
-        assertThat(log.getLastCommittedIndex()).isEqualTo(NOTHING_COMMITTED);
-        awaitSuccess(send("b", 2, 0, SMALL_BYTES));
-        assertThat(log.getTermIndex(0).getTerm()).isEqualTo(2);
+        assertThat(raftLog.getLastCommittedIndex()).isEqualTo(NOTHING_COMMITTED);
+        awaitSuccess(sendAppend("b", 2, 0, SMALL_ENTRY_BYTES));
+        assertThat(raftLog.getTermIndex(0).getTerm()).isEqualTo(2);
     }
 
     /** The second leader shares entry 0 with this voter, but has committed a different entry 1. */
     @Test
     void appendDoesNotCommitEntryBeyondItsBatch() throws Exception {
-        awaitSuccess(send("a", 1, 0, SMALL_BYTES, SMALL_BYTES));
+        awaitSuccess(sendAppend("a", 1, 0, SMALL_ENTRY_BYTES, SMALL_ENTRY_BYTES));
 
-        var firstRequest = request("b", 1, 0, SMALL_BYTES).toBuilder().setLeaderTerm(2).build();
-        awaitSuccess(send(withCommitIndex(1, firstRequest)));
+        var firstRequest = appendRequest("b", 1, 0, SMALL_ENTRY_BYTES).toBuilder().setLeaderTerm(2).build();
+        awaitSuccess(sendAppend(withCommitIndex(1, firstRequest)));
 
-        assertThat(log.getLastCommittedIndex()).isZero();
-        awaitSuccess(send("b", 2, 1, SMALL_BYTES));
-        assertThat(log.getTermIndex(1).getTerm()).isEqualTo(2);
+        assertThat(raftLog.getLastCommittedIndex()).isZero();
+        awaitSuccess(sendAppend("b", 2, 1, SMALL_ENTRY_BYTES));
+        assertThat(raftLog.getTermIndex(1).getTerm()).isEqualTo(2);
     }
 
     private static AppendEntriesRequestProto withCommitIndex(
@@ -229,7 +229,7 @@ class AcknowledgedEntriesTest {
 
     /** Waits until an entry is in the in-memory log, though not necessarily on disk. */
     private void awaitInMemory(int index) {
-        spinUntil(() -> log.getNextIndex() > index);
+        spinUntil(() -> raftLog.getNextIndex() > index);
     }
 
     private static void spinUntil(Callable<Boolean> condition) {
@@ -246,24 +246,24 @@ class AcknowledgedEntriesTest {
         return outcome;
     }
 
-    private CompletableFuture<AppendOutcome> send(
-            String leader, long term, int firstIndex, int... sizes) {
-        return send(request(leader, term, firstIndex, sizes));
+    private CompletableFuture<AppendOutcome> sendAppend(
+            String leader, long term, int firstIndex, int... entrySizes) {
+        return sendAppend(appendRequest(leader, term, firstIndex, entrySizes));
     }
 
     /** Sends the request on a new stream, as a leader does after a reconnect. */
-    private CompletableFuture<AppendOutcome> send(AppendEntriesRequestProto request) {
+    private CompletableFuture<AppendOutcome> sendAppend(AppendEntriesRequestProto request) {
         var outcome = new CompletableFuture<AppendOutcome>();
-        var requests =
+        var requestStream =
                 RaftServerProtocolServiceGrpc.newStub(channel)
                         .appendEntries(
                                 new StreamObserver<>() {
                                     @Override
                                     public void onNext(AppendEntriesReplyProto reply) {
-                                        long flushedIndex = log.getFlushIndex();
+                                        long flushedIndex = raftLog.getFlushIndex();
                                         outcome.complete(
                                                 new AppendOutcome(
-                                                        reply, log.getNextIndex(), flushedIndex));
+                                                        reply, raftLog.getNextIndex(), flushedIndex));
                                     }
 
                                     @Override
@@ -276,12 +276,12 @@ class AcknowledgedEntriesTest {
                                         outcome.cancel(false);
                                     }
                                 });
-        requests.onNext(request);
+        requestStream.onNext(request);
         return outcome;
     }
 
-    private AppendEntriesRequestProto request(
-            String leader, long term, int firstIndex, int... sizes) {
+    private AppendEntriesRequestProto appendRequest(
+            String leader, long term, int firstIndex, int... entrySizes) {
         var request =
                 AppendEntriesRequestProto.newBuilder()
                         .setServerRequest(requestHeader(leader))
@@ -291,9 +291,9 @@ class AcknowledgedEntriesTest {
             request.setPreviousLog(
                     TermIndexProto.newBuilder()
                             .setIndex(firstIndex - 1)
-                            .setTerm(log.getTermIndex(firstIndex - 1).getTerm()));
+                            .setTerm(raftLog.getTermIndex(firstIndex - 1).getTerm()));
         }
-        for (int i = 0; i < sizes.length; i++) {
+        for (int i = 0; i < entrySizes.length; i++) {
             request.addEntries(
                     LogEntryProto.newBuilder()
                             .setTerm(term)
@@ -301,17 +301,17 @@ class AcknowledgedEntriesTest {
                             .setStateMachineLogEntry(
                                     StateMachineLogEntryProto.newBuilder()
                                             .setClientId(ClientId.emptyClientId().toByteString())
-                                            .setLogData(ByteString.copyFrom(new byte[sizes[i]]))));
+                                            .setLogData(ByteString.copyFrom(new byte[entrySizes[i]]))));
         }
         return request.build();
     }
 
-    private static RaftRpcRequestProto requestHeader(String name) {
+    private static RaftRpcRequestProto requestHeader(String sender) {
         return RaftRpcRequestProto.newBuilder()
-                .setRequestorId(ByteString.copyFromUtf8(name))
+                .setRequestorId(ByteString.copyFromUtf8(sender))
                 .setReplyId(ByteString.copyFromUtf8("c"))
                 .setRaftGroupId(
-                        RaftGroupIdProto.newBuilder().setId(RatisConfig.GROUP.toByteString()))
+                        RaftGroupIdProto.newBuilder().setId(RatisConfig.GROUP_ID.toByteString()))
                 .build();
     }
 }

@@ -26,7 +26,7 @@ class DurableAppendsTest {
     private static final long TERM = 3;
 
     private final AtomicLong flushedIndex = new AtomicLong(9);
-    private final AtomicLong term = new AtomicLong(TERM);
+    private final AtomicLong currentTerm = new AtomicLong(TERM);
     private final DurableAppends appends =
             new DurableAppends(
                     new DurableAppends.Voter() {
@@ -37,11 +37,11 @@ class DurableAppendsTest {
 
                         @Override
                         public boolean isInTerm(long expected) {
-                            return term.get() == expected;
+                            return currentTerm.get() == expected;
                         }
                     });
 
-    private static AppendEntriesReplyProto reply(long matchIndex) {
+    private static AppendEntriesReplyProto successReply(long matchIndex) {
         return AppendEntriesReplyProto.newBuilder()
                 .setResult(AppendResult.SUCCESS)
                 .setMatchIndex(matchIndex)
@@ -54,17 +54,17 @@ class DurableAppendsTest {
     }
 
     private CompletableFuture<AppendEntriesReplyProto> appendUpTo(long index) throws IOException {
-        return append(CompletableFuture.completedFuture(reply(index)));
+        return append(CompletableFuture.completedFuture(successReply(index)));
     }
 
-    private static AppendEntriesReplyProto get(CompletableFuture<AppendEntriesReplyProto> response)
+    private static AppendEntriesReplyProto awaitResponse(CompletableFuture<AppendEntriesReplyProto> response)
             throws Exception {
         return response.get(1, TimeUnit.MINUTES);
     }
 
     private static void assertFails(
             CompletableFuture<AppendEntriesReplyProto> response, String expectedMessage) {
-        assertThatThrownBy(() -> get(response)).rootCause().hasMessageContaining(expectedMessage);
+        assertThatThrownBy(() -> awaitResponse(response)).rootCause().hasMessageContaining(expectedMessage);
     }
 
     /** A response that is not blocked would arrive well within this timeout. */
@@ -80,10 +80,10 @@ class DurableAppendsTest {
         var secondResponse = appendUpTo(7);
         assertPending(secondResponse);
 
-        firstRatisReply.complete(reply(5));
+        firstRatisReply.complete(successReply(5));
 
-        assertThat(get(firstResponse)).isEqualTo(reply(5));
-        assertThat(get(secondResponse)).isEqualTo(reply(7));
+        assertThat(awaitResponse(firstResponse)).isEqualTo(successReply(5));
+        assertThat(awaitResponse(secondResponse)).isEqualTo(successReply(7));
     }
 
     @Test
@@ -97,7 +97,7 @@ class DurableAppendsTest {
                                 }))
                 .hasMessage("closed");
 
-        assertThat(get(appendUpTo(7))).isEqualTo(reply(7));
+        assertThat(awaitResponse(appendUpTo(7))).isEqualTo(successReply(7));
         assertFails(failedResponse, "disk");
     }
 
@@ -109,12 +109,12 @@ class DurableAppendsTest {
 
         flushedIndex.set(7);
 
-        assertThat(get(response)).isEqualTo(reply(7));
+        assertThat(awaitResponse(response)).isEqualTo(successReply(7));
     }
 
     @Test
     void doesNotAcknowledgeLeaderOfOlderTerm() throws Exception {
-        term.set(TERM + 1);
+        currentTerm.set(TERM + 1);
 
         assertFails(appendUpTo(7), "past term 3");
     }
@@ -125,30 +125,30 @@ class DurableAppendsTest {
         var response = appendUpTo(7);
         assertPending(response);
 
-        term.set(TERM + 1);
+        currentTerm.set(TERM + 1);
 
         assertFails(response, "past term 3");
     }
 
     @Test
     void forwardsRejectionRegardlessOfTerm() throws Exception {
-        term.set(TERM + 1);
+        currentTerm.set(TERM + 1);
         var rejection =
                 AppendEntriesReplyProto.newBuilder().setResult(AppendResult.NOT_LEADER).build();
 
-        assertThat(get(append(CompletableFuture.completedFuture(rejection)))).isEqualTo(rejection);
+        assertThat(awaitResponse(append(CompletableFuture.completedFuture(rejection)))).isEqualTo(rejection);
     }
 
     @Test
     void blocksAppendsAndSnapshotsUntilCurrentAppendIsInLog() throws Exception {
         var addedToLog = new CompletableFuture<Boolean>();
         var started = new CompletableFuture<Boolean>();
-        var firstThread = startThread(() -> append(started, addedToLog));
+        var firstThread = startThread(() -> appendAndBlock(started, addedToLog));
         started.get(1, TimeUnit.MINUTES);
         var competitorStarted = new CompletableFuture<Boolean>();
         var competitors =
                 List.of(
-                        startThread(() -> append(competitorStarted, addedToLog)),
+                        startThread(() -> appendAndBlock(competitorStarted, addedToLog)),
                         startThread(() ->
                                 appends.runBetweenAppends(() -> competitorStarted.complete(true))));
 
@@ -166,7 +166,7 @@ class DurableAppendsTest {
         assertThat(competitorStarted).isCompletedWithValue(true);
     }
 
-    private boolean append(
+    private boolean appendAndBlock(
             CompletableFuture<Boolean> started, CompletableFuture<Boolean> addedToLog)
             throws IOException {
         var _ =
@@ -197,14 +197,14 @@ class DurableAppendsTest {
         var droppedAppend = append(new CompletableFuture<>());
         var queuedAppend = appendUpTo(5);
 
-        failPending();
+        simulateSnapshotInstall();
 
         assertFails(droppedAppend, "snapshot");
         assertFails(queuedAppend, "snapshot");
-        assertThat(get(appendUpTo(7))).isEqualTo(reply(7));
+        assertThat(awaitResponse(appendUpTo(7))).isEqualTo(successReply(7));
     }
 
-    private void failPending() {
+    private void simulateSnapshotInstall() {
         try {
             appends.runBetweenAppends(() -> {
                 appends.failPending();
@@ -231,12 +231,12 @@ class DurableAppendsTest {
                                                                                 .SUCCESS)
                                                                 .build()
                                                         : new CompletableFuture<>()),
-                        grantedPermit());
-        var append =
+                        grantedVotingPermit());
+        var request =
                 AppendEntriesRequestProto.newBuilder()
                         .addEntries(LogEntryProto.getDefaultInstance())
                         .build();
-        var droppedAppend = server.appendEntriesAsync(append);
+        var droppedAppend = server.appendEntriesAsync(request);
 
         server.installSnapshot(snapshotChunk(false));
         assertThat(droppedAppend).isNotDone();
@@ -248,7 +248,7 @@ class DurableAppendsTest {
     /** A leader may omit the previous entry when it sends entries that follow a snapshot. */
     @Test
     void capsCommitIndexWhenRequestHasNoPreviousEntry() throws Exception {
-        var forwardedCommit = new AtomicLong();
+        var forwardedCommitIndex = new AtomicLong();
         var server =
                 VoterRpc.withInterceptor(
                         (RaftServer)
@@ -257,20 +257,20 @@ class DurableAppendsTest {
                                         new Class<?>[] {RaftServer.class},
                                         (_, _, arguments) -> {
                                             var request = (AppendEntriesRequestProto) arguments[0];
-                                            forwardedCommit.set(request.getLeaderCommit());
+                                            forwardedCommitIndex.set(request.getLeaderCommit());
                                             return new CompletableFuture<>();
                                         }),
-                        grantedPermit());
-        var append =
+                        grantedVotingPermit());
+        var request =
                 AppendEntriesRequestProto.newBuilder()
                         .addEntries(LogEntryProto.newBuilder().setIndex(101))
                         .addEntries(LogEntryProto.newBuilder().setIndex(102));
 
-        var _ = server.appendEntriesAsync(append.setLeaderCommit(500).build());
-        assertThat(forwardedCommit).hasValue(102);
+        var _ = server.appendEntriesAsync(request.setLeaderCommit(500).build());
+        assertThat(forwardedCommitIndex).hasValue(102);
 
-        var _ = server.appendEntriesAsync(append.setLeaderCommit(101).build());
-        assertThat(forwardedCommit).hasValue(101);
+        var _ = server.appendEntriesAsync(request.setLeaderCommit(101).build());
+        assertThat(forwardedCommitIndex).hasValue(101);
     }
 
     private static InstallSnapshotRequestProto snapshotChunk(boolean isLast) {
@@ -280,7 +280,7 @@ class DurableAppendsTest {
                 .build();
     }
 
-    private static VotingPermit grantedPermit() {
+    private static VotingPermit grantedVotingPermit() {
         var permit = new VotingPermit();
         permit.grant();
         return permit;

@@ -19,9 +19,9 @@ class EmptyVoterCheckTest {
     private static final PeerReport EMPTY_LOG =
             new PeerReport(Registration.UNREGISTERED, Completeness.NOTHING_STORED);
     private static final PeerReport UNREGISTERED = completeReport(Participation.NONE, 0);
-    private static final PeerReport REGISTERED = completeReport(Participation.TAKEN, 1);
+    private static final PeerReport REGISTERED = completeReport(Participation.PARTICIPATED, 1);
     private static final PeerReport READMITTED = completeReport(Participation.READMITTED, 2);
-    private static final PeerReport REGISTERED_AGAIN = completeReport(Participation.TAKEN, 3);
+    private static final PeerReport REGISTERED_AGAIN = completeReport(Participation.PARTICIPATED, 3);
 
     private static PeerReport completeReport(Participation participation, long revision) {
         return new PeerReport(new Registration(participation, revision), Completeness.WHOLE);
@@ -43,14 +43,14 @@ class EmptyVoterCheckTest {
         assertThat(decide(3, List.of(UNREGISTERED, UNREGISTERED), false))
                 .contains(Participation.NONE);
         assertThat(decide(3, List.of(UNREGISTERED, REGISTERED), false))
-                .contains(Participation.TAKEN);
+                .contains(Participation.PARTICIPATED);
     }
 
     @Test
     void needsThreeReportsInGroupOfFive() {
         assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED), false)).isEmpty();
         assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, REGISTERED), false))
-                .contains(Participation.TAKEN);
+                .contains(Participation.PARTICIPATED);
     }
 
     @Test
@@ -58,7 +58,7 @@ class EmptyVoterCheckTest {
         assertThat(decide(3, List.of(READMITTED, REGISTERED), false))
                 .contains(Participation.READMITTED);
         assertThat(decide(3, List.of(READMITTED, REGISTERED_AGAIN), false))
-                .contains(Participation.TAKEN);
+                .contains(Participation.PARTICIPATED);
     }
 
     @Test
@@ -79,20 +79,20 @@ class EmptyVoterCheckTest {
 
     @Test
     void partialReportCannotRuleOutParticipation() {
-        var incomplete = partialReport(UNREGISTERED);
-        assertThat(decide(3, List.of(incomplete, incomplete), true)).isEmpty();
-        assertThat(decide(3, List.of(UNREGISTERED, incomplete), true)).isEmpty();
-        assertThat(decide(3, List.of(EMPTY_LOG, incomplete), false)).isEmpty();
-        assertThat(decide(3, List.of(READMITTED, incomplete), true)).isEmpty();
-        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, incomplete), true)).isEmpty();
-        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, UNREGISTERED, incomplete), false))
+        var partial = partialReport(UNREGISTERED);
+        assertThat(decide(3, List.of(partial, partial), true)).isEmpty();
+        assertThat(decide(3, List.of(UNREGISTERED, partial), true)).isEmpty();
+        assertThat(decide(3, List.of(EMPTY_LOG, partial), false)).isEmpty();
+        assertThat(decide(3, List.of(READMITTED, partial), true)).isEmpty();
+        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, partial), true)).isEmpty();
+        assertThat(decide(5, List.of(UNREGISTERED, UNREGISTERED, UNREGISTERED, partial), false))
                 .contains(Participation.NONE);
     }
 
     @Test
     void partialReportCanProveParticipation() {
         assertThat(decide(3, List.of(partialReport(REGISTERED)), true))
-                .contains(Participation.TAKEN);
+                .contains(Participation.PARTICIPATED);
         assertThat(
                         decide(
                                 5,
@@ -102,7 +102,7 @@ class EmptyVoterCheckTest {
                                         UNREGISTERED,
                                         partialReport(REGISTERED)),
                                 false))
-                .contains(Participation.TAKEN);
+                .contains(Participation.PARTICIPATED);
     }
 
     @Test
@@ -121,7 +121,7 @@ class EmptyVoterCheckTest {
 
     @Test
     void singleReportProvesParticipationButNotReadmission() {
-        assertThat(decide(3, List.of(REGISTERED), true)).contains(Participation.TAKEN);
+        assertThat(decide(3, List.of(REGISTERED), true)).contains(Participation.PARTICIPATED);
         assertThat(decide(3, List.of(READMITTED), true)).isEmpty();
     }
 }

@@ -34,16 +34,16 @@ class RatisConfigTest {
     }
 
     /** The tasks meet at a barrier, so they finish only if each has its own thread. */
-    private static void assertRunsConcurrently(int taskCount, boolean cached, int size)
+    private static void assertRunsConcurrently(int taskCount, boolean cached, int poolSize)
             throws Exception {
         var barrier = new CyclicBarrier(taskCount);
-        try (var pool = ConcurrentUtils.newThreadPoolWithMax(cached, size, "test")) {
+        try (var pool = ConcurrentUtils.newThreadPoolWithMax(cached, poolSize, "test")) {
             var futures = new ArrayList<Future<Integer>>();
             for (int i = 0; i < taskCount; i++) {
                 futures.add(pool.submit(() -> barrier.await(10, TimeUnit.SECONDS)));
             }
-            for (var task : futures) {
-                assertThat(task.get()).isBetween(0, taskCount - 1);
+            for (var future : futures) {
+                assertThat(future.get()).isBetween(0, taskCount - 1);
             }
         }
     }

@@ -29,7 +29,7 @@ class VoterAddresseeTest {
     void rejectsRequestAddressedToAnotherVoterId() throws Exception {
         var permit = new VotingPermit();
         permit.grant();
-        var server =
+        var raftServer =
                 VoterRpc.withInterceptor(
                         (RaftServer)
                                 Proxy.newProxyInstance(
@@ -41,8 +41,8 @@ class VoterAddresseeTest {
                                                         : new CompletableFuture<>()),
                         permit);
 
-        assertThat(server.appendEntriesAsync(heartbeatFor(LOCAL_ID))).isNotNull();
-        assertThatThrownBy(() -> server.appendEntriesAsync(heartbeatFor(RaftPeerId.valueOf("c.5"))))
+        assertThat(raftServer.appendEntriesAsync(heartbeatFor(LOCAL_ID))).isNotNull();
+        assertThatThrownBy(() -> raftServer.appendEntriesAsync(heartbeatFor(RaftPeerId.valueOf("c.5"))))
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("c.3");
     }

@@ -72,7 +72,7 @@ class VoterChangeSimulationTest {
     /** A read in progress, as in {@link QuorumRead}. */
     private static final class Read {
         final Set<Integer> expectedWrites;
-        final Map<Integer, Long> terms = new HashMap<>();
+        final Map<Integer, Long> termsByVoter = new HashMap<>();
         final List<LeaderResponse> leaderResponses = new ArrayList<>();
 
         Read(Set<Integer> expectedWrites) {
@@ -83,35 +83,35 @@ class VoterChangeSimulationTest {
     private final Voter[] voters = new Voter[VOTER_COUNT];
     private final Set<Integer> acknowledgedWrites = new HashSet<>();
     private final Set<Set<String>> committedVoterSets = new HashSet<>();
-    private Read read = new Read(Set.of());
+    private Read currentRead = new Read(Set.of());
     private int writeCount;
     private int completedReads;
 
     @Test
     void voterChangesCauseNoStaleReadsOrLostWrites() {
-        int reads = 0;
+        int totalReads = 0;
         for (int seed = 0; seed < RUN_COUNT; seed++) {
             assertThat(simulate(seed, Voter::configuration)).as("seed %d", seed).isEmpty();
-            reads += completedReads;
+            totalReads += completedReads;
         }
-        assertThat(reads).isGreaterThan(RUN_COUNT);
+        assertThat(totalReads).isGreaterThan(RUN_COUNT);
         assertThat(committedVoterSets).as("committed voter sets").hasSizeGreaterThan(20);
     }
 
     /** Validates the simulation by checking that it finds a known bug. */
     @Test
-    void readIsStaleWhenQuorumUsesStaticVoters() {
-        var staticVoters = VoterConfiguration.of(addresses(Set.of(0)));
+    void readIsStaleWhenQuorumIgnoresVoterChanges() {
+        var initialVoters = VoterConfiguration.of(addresses(Set.of(0)));
         assertThat(
                         IntStream.range(0, RUN_COUNT)
-                                .mapToObj(seed -> simulate(seed, _ -> staticVoters))
+                                .mapToObj(seed -> simulate(seed, _ -> initialVoters))
                                 .flatMap(Optional::stream)
                                 .findFirst())
                 .hasValueSatisfying(violation -> assertThat(violation).contains("misses"));
     }
 
     /** Runs one random sequence of events, and returns the first violation. */
-    private Optional<String> simulate(int seed, Function<Voter, VoterConfiguration> readQuorum) {
+    private Optional<String> simulate(int seed, Function<Voter, VoterConfiguration> configurationForReads) {
         var random = new Random(seed);
         for (int i = 0; i < VOTER_COUNT; i++) {
             voters[i] = new Voter();
@@ -119,7 +119,7 @@ class VoterChangeSimulationTest {
         acknowledgedWrites.clear();
         writeCount = 0;
         completedReads = 0;
-        read = new Read(Set.of());
+        currentRead = new Read(Set.of());
         voters[0].log.add(
                 new Entry(0, 0, Optional.of(VoterConfiguration.of(addresses(Set.of(0))))));
         var desiredVoters = Set.of(0);
@@ -137,11 +137,11 @@ class VoterChangeSimulationTest {
             } else if (roll < 20) {
                 violation = changeVoters(voterIndex, desiredVoters, random);
             } else if (roll < 28) {
-                append(voter, Optional.empty());
+                appendIfLeader(voter, Optional.empty());
             } else if (roll < 36) {
-                read = new Read(acknowledgedWrites);
+                currentRead = new Read(acknowledgedWrites);
             } else if (roll < 65) {
-                violation = deliverReadResponse(random.nextInt(VOTER_COUNT), readQuorum);
+                violation = deliverReadResponse(random.nextInt(VOTER_COUNT), configurationForReads);
             } else {
                 replicate(voter, random.nextInt(VOTER_COUNT));
             }
@@ -166,53 +166,53 @@ class VoterChangeSimulationTest {
                 : leaders.get(random.nextInt(leaders.size()));
     }
 
-    private Optional<String> runElection(int voterIndex, Random random) {
-        var voter = voters[voterIndex];
-        if (!voter.configuration().allVoterIds().contains(id(voterIndex))) {
+    private Optional<String> runElection(int candidateIndex, Random random) {
+        var candidate = voters[candidateIndex];
+        if (!candidate.configuration().allVoterIds().contains(idOf(candidateIndex))) {
             return Optional.empty();
         }
-        long term = voter.term + 1;
-        voter.term = term;
-        voter.votedTerm = term;
-        voter.leaderTerm = 0;
-        var votes = new HashSet<>(Set.of(id(voterIndex)));
+        long term = candidate.term + 1;
+        candidate.term = term;
+        candidate.votedTerm = term;
+        candidate.leaderTerm = 0;
+        var votes = new HashSet<>(Set.of(idOf(candidateIndex)));
         for (int i = 0; i < VOTER_COUNT; i++) {
             var other = voters[i];
             boolean canVote = !other.log.isEmpty();
-            if (i != voterIndex && random.nextBoolean() && canVote && other.term <= term) {
+            if (i != candidateIndex && random.nextBoolean() && canVote && other.term <= term) {
                 if (other.term < term) {
                     other.term = term;
                     other.leaderTerm = 0;
                 }
-                if (other.votedTerm < term && voter.isAsUpToDateAs(other)) {
+                if (other.votedTerm < term && candidate.isAsUpToDateAs(other)) {
                     other.votedTerm = term;
-                    votes.add(id(i));
+                    votes.add(idOf(i));
                 }
             }
         }
-        if (!voter.configuration().isMajority(votes::contains)) {
+        if (!candidate.configuration().isMajority(votes::contains)) {
             return Optional.empty();
         }
-        voter.leaderTerm = term;
-        if (!voter.writes().containsAll(acknowledgedWrites)) {
-            return Optional.of("leader %d is missing an acknowledged write".formatted(voterIndex));
+        candidate.leaderTerm = term;
+        if (!candidate.writes().containsAll(acknowledgedWrites)) {
+            return Optional.of("leader %d is missing an acknowledged write".formatted(candidateIndex));
         }
         // As in Ratis, a leader's first entry repeats the configuration.
-        append(voter, Optional.of(voter.configuration()));
+        appendIfLeader(candidate, Optional.of(candidate.configuration()));
         return Optional.empty();
     }
 
-    private void append(Voter leader, Optional<VoterConfiguration> configuration) {
+    private void appendIfLeader(Voter leader, Optional<VoterConfiguration> configuration) {
         if (leader.leaderTerm > 0) {
             int writeId = configuration.isPresent() ? 0 : ++writeCount;
             leader.log.add(new Entry(leader.leaderTerm, writeId, configuration));
-            commit(leader);
+            tryCommit(leader);
         }
     }
 
     private Optional<String> changeVoters(
-            int voterIndex, Set<Integer> desiredVoters, Random random) {
-        var leader = voters[voterIndex];
+            int leaderIndex, Set<Integer> desiredVoters, Random random) {
+        var leader = voters[leaderIndex];
         var configuration = leader.configuration();
         if (leader.leaderTerm > 0 && leader.isConfigurationCommitted()) {
             VoterChangePlanner.nextVoters(
@@ -220,16 +220,16 @@ class VoterChangeSimulationTest {
                     .filter(nextVoters ->
                             nextVoters.keySet().stream()
                                     .filter(id -> !configuration.current().containsKey(id))
-                                    .allMatch(id -> tryCatchUp(leader, voters[index(id)], random)))
+                                    .allMatch(id -> tryCatchUp(leader, voters[indexOf(id)], random)))
                     .ifPresent(nextVoters ->
-                            append(
+                            appendIfLeader(
                                     leader,
                                     Optional.of(
                                             new VoterConfiguration(
                                                     leader.log.size(),
                                                     nextVoters,
                                                     configuration.current()))));
-            if (configuration.current().size() == 1 && !isElectable(voterIndex)) {
+            if (configuration.current().size() == 1 && !isElectable(leaderIndex)) {
                 return Optional.of("the former sole voter cannot be reelected after a crash");
             }
         }
@@ -254,16 +254,16 @@ class VoterChangeSimulationTest {
      * Returns whether the voter can win an election with all voters connected. In Ratis, a voter
      * votes only for members of its own configuration.
      */
-    private boolean isElectable(int voterIndex) {
-        return voters[voterIndex]
+    private boolean isElectable(int candidateIndex) {
+        return voters[candidateIndex]
                 .configuration()
-                .isMajority(id -> wouldVoteFor(voters[index(id)], voterIndex));
+                .isMajority(id -> wouldVoteFor(voters[indexOf(id)], candidateIndex));
     }
 
-    private boolean wouldVoteFor(Voter voter, int voterIndex) {
-        return voter == voters[voterIndex]
-                || (voter.configuration().allVoterIds().contains(id(voterIndex))
-                        && voters[voterIndex].isAsUpToDateAs(voter));
+    private boolean wouldVoteFor(Voter voter, int candidateIndex) {
+        return voter == voters[candidateIndex]
+                || (voter.configuration().allVoterIds().contains(idOf(candidateIndex))
+                        && voters[candidateIndex].isAsUpToDateAs(voter));
     }
 
     /** Copies the leader's log to a voter, unless that voter is in a newer term. */
@@ -275,18 +275,18 @@ class VoterChangeSimulationTest {
             if (!leader.log.equals(follower.log)) {
                 follower.log = new ArrayList<>(leader.log);
             }
-            commit(leader);
+            tryCommit(leader);
         }
     }
 
-    private void commit(Voter leader) {
+    private void tryCommit(Voter leader) {
         for (int length = leader.log.size(); length > leader.committedLength; length--) {
             int requiredLength = length;
             // Only an entry from the leader's own term commits the entries before it.
             if (leader.log.get(length - 1).term() == leader.leaderTerm
                     && leader.configuration()
                             .isMajority(id ->
-                                    hasReplicated(voters[index(id)], leader, requiredLength))) {
+                                    hasReplicated(voters[indexOf(id)], leader, requiredLength))) {
                 leader.committedLength = length;
                 leader.log.subList(0, length).stream()
                         .filter(entry -> entry.writeId() > 0)
@@ -314,39 +314,39 @@ class VoterChangeSimulationTest {
         var configuration = leader.configuration();
         committedVoterSets.add(configuration.allVoterIds());
         if (!configuration.previous().isEmpty()) {
-            append(
+            appendIfLeader(
                     leader,
                     Optional.of(
                             new VoterConfiguration(
                                     leader.log.size(), configuration.current(), Map.of())));
-        } else if (!configuration.current().containsKey(id(List.of(voters).indexOf(leader)))) {
+        } else if (!configuration.current().containsKey(idOf(List.of(voters).indexOf(leader)))) {
             leader.leaderTerm = 0;
         }
     }
 
     /** Delivers one voter's response to the read. The voter may pause or crash right afterward. */
     private Optional<String> deliverReadResponse(
-            int voterIndex, Function<Voter, VoterConfiguration> readQuorum) {
+            int voterIndex, Function<Voter, VoterConfiguration> configurationForReads) {
         var voter = voters[voterIndex];
-        read.terms.put(voterIndex, voter.term);
-        boolean isReady =
+        currentRead.termsByVoter.put(voterIndex, voter.term);
+        boolean canServeReads =
                 voter.leaderTerm > 0
                         && voter.committedLength > 0
                         && voter.log.get(voter.committedLength - 1).term() == voter.leaderTerm;
-        if (isReady) {
+        if (canServeReads) {
             var committedState = new Voter();
             committedState.log = voter.log.subList(0, voter.committedLength);
-            read.leaderResponses.add(
+            currentRead.leaderResponses.add(
                     new LeaderResponse(
-                            voter.leaderTerm, committedState.writes(), readQuorum.apply(voter)));
+                            voter.leaderTerm, committedState.writes(), configurationForReads.apply(voter)));
         }
-        for (var response : read.leaderResponses) {
+        for (var response : currentRead.leaderResponses) {
             if (response.configuration()
                     .isMajority(id ->
-                            read.terms.getOrDefault(index(id), Long.MAX_VALUE)
+                            currentRead.termsByVoter.getOrDefault(indexOf(id), Long.MAX_VALUE)
                                     <= response.term())) {
                 completedReads++;
-                if (!response.visibleWrites().containsAll(read.expectedWrites)) {
+                if (!response.visibleWrites().containsAll(currentRead.expectedWrites)) {
                     return Optional.of("a read misses a write");
                 }
             }
@@ -363,17 +363,17 @@ class VoterChangeSimulationTest {
         return indexes;
     }
 
-    private static String id(int index) {
+    private static String idOf(int index) {
         return "v" + index;
     }
 
-    private static int index(String id) {
+    private static int indexOf(String id) {
         return Integer.parseInt(id.substring(1));
     }
 
     private static Map<String, String> addresses(Set<Integer> indexes) {
         var addresses = new TreeMap<String, String>();
-        indexes.forEach(i -> addresses.put(id(i), "host:" + i));
+        indexes.forEach(i -> addresses.put(idOf(i), "host:" + i));
         return addresses;
     }
 }

@@ -39,8 +39,8 @@ class VoterConfigurationTest {
         var jointConfiguration =
                 new VoterConfiguration(7, voters("a", "b", "d.3"), voters("a", "b", "c.2"));
         var response =
-                ReadWithVotersCodec.decodeResponse(
-                        ReadWithVotersCodec.encodeResponse(jointConfiguration, new byte[] {1, 2}));
+                ReadWithVotersCodec.unwrapReply(
+                        ReadWithVotersCodec.wrapReply(jointConfiguration, new byte[] {1, 2}));
 
         assertThat(response.voters()).contains(jointConfiguration);
         assertThat(response.reply()).containsExactly(1, 2);
@@ -51,12 +51,12 @@ class VoterConfigurationTest {
      */
     @Test
     void olderReleaseRejectsWrappedQueryAndReportsNoVoters() {
-        var request = ReadWithVotersCodec.encodeRequest(QueryCodec.encode(new Query.Status()));
+        var request = ReadWithVotersCodec.wrapQuery(QueryCodec.encode(new Query.Status()));
 
         org.assertj.core.api.Assertions.assertThatThrownBy(() -> QueryCodec.decode(request))
                 .isInstanceOf(WireReader.MalformedException.class);
         assertThat(
-                        ReadWithVotersCodec.decodeResponse(
+                        ReadWithVotersCodec.unwrapReply(
                                         ReplyCodec.encode(new JournalReply.Malformed("?")))
                                 .voters())
                 .isEmpty();

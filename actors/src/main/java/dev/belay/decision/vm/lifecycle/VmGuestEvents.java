@@ -1,0 +1,70 @@
+package dev.belay.decision.vm.lifecycle;
+
+import dev.belay.decision.Decision;
+import dev.belay.decision.VmAction;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.Vm.Problem;
+import dev.belay.decision.vm.state.VmEvent;
+import dev.belay.decision.vm.state.VmEventHandler;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.spec.OnPowerOff;
+import java.util.List;
+import java.util.Optional;
+
+/** Handles changes that originate in the guest: powering off, and health problems. */
+final class VmGuestEvents {
+    private VmGuestEvents() {}
+
+    /** Treats a shutdown from inside the guest as a stop request, if the VM's spec says so. */
+    static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, ReplicaId replicaId) {
+        return builder.vm().shouldRun()
+                        && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
+                ? builder.addEvent(new VmEvent.GuestPoweredOff(builder.at(), replicaId))
+                : builder;
+    }
+
+    /** Terminates a QEMU process that is still running after its guest powered off. */
+    static VmDecisionBuilder terminateAfterPowerOff(VmDecisionBuilder builder, ReplicaId replicaId) {
+        return applyPowerOffPolicy(builder, replicaId)
+                .addEvent(
+                        new VmEvent.StopBegan(
+                                builder.at(),
+                                replicaId,
+                                true,
+                                false,
+                                VmEventHandler.POWERED_OFF_REASON))
+                .addAction(new VmAction.StopReplica(replicaId, true));
+    }
+
+    static Decision<VmEvent, VmAction> onHealthReported(
+            Present state, VmDecisionContext context, VmInput.GuestHealthReported report) {
+        var recordedProblem = state.vm().problem().map(Problem::description);
+        if (ReplicaIds.isDownOrFailingOver(state)
+                || !ReplicaIds.current(state).equals(Optional.of(report.replicaId()))
+                || recordedProblem.equals(report.problem())) {
+            return VmDecisionBuilder.ignored("already known or resolved");
+        }
+        return new VmDecisionBuilder(context, state)
+                .addEvent(
+                        report.problem()
+                                .<VmEvent>map(description ->
+                                        new VmEvent.ProblemBegan(
+                                                context.at(), report.replicaId(), description))
+                                .orElseGet(() ->
+                                        new VmEvent.ProblemEnded(context.at(), report.replicaId())))
+                .build();
+    }
+
+    /** Polls the guest's health for as long as it has a problem. */
+    static List<VmAction> pendingActions(Present state) {
+        return state.vm().problem().isPresent()
+                        && !ReplicaIds.isDownOrFailingOver(state)
+                        && !(state instanceof Stopping)
+                ? ReplicaIds.current(state).<VmAction>map(VmAction.CheckGuestHealth::new).stream()
+                        .toList()
+                : List.of();
+    }
+}

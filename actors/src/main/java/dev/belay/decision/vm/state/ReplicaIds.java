@@ -1,0 +1,137 @@
+package dev.belay.decision.vm.state;
+
+import dev.belay.decision.FencingProof;
+import dev.belay.decision.VmInput;
+import dev.belay.decision.vm.state.VmState.Absent;
+import dev.belay.decision.vm.state.VmState.BackingOff;
+import dev.belay.decision.vm.state.VmState.FailingOver;
+import dev.belay.decision.vm.state.VmState.GoingSolo;
+import dev.belay.decision.vm.state.VmState.Lockstep;
+import dev.belay.decision.vm.state.VmState.Pairing;
+import dev.belay.decision.vm.state.VmState.Placing;
+import dev.belay.decision.vm.state.VmState.Present;
+import dev.belay.decision.vm.state.VmState.Running;
+import dev.belay.decision.vm.state.VmState.Starting;
+import dev.belay.decision.vm.state.VmState.Stopped;
+import dev.belay.decision.vm.state.VmState.Stopping;
+import dev.belay.decision.vm.state.VmState.Syncing;
+import dev.belay.decision.vm.state.VmState.Waiting;
+import dev.belay.model.Incarnation;
+import dev.belay.model.ReplicaId;
+import dev.belay.model.ServerName;
+import java.util.Optional;
+
+/**
+ * Queries about a VM's run rights. Each {@link ReplicaId} identifies a replica, which is the VM's
+ * process on one server. These methods find the replicas in a {@link VmState}, and check what an
+ * input proves about them. A fencing proof is evidence that a failed server no longer runs any VMs.
+ */
+public final class ReplicaIds {
+    private ReplicaIds() {}
+
+    /** Returns the run right of the replica that may currently be running the guest. */
+    public static Optional<ReplicaId> current(VmState state) {
+        return switch (state) {
+            case Absent _, Stopped _, Waiting _, Placing _, BackingOff _ -> Optional.empty();
+            case Starting s -> Optional.of(s.replicaId());
+            case Running s -> Optional.of(s.replicaId());
+            case Pairing s -> Optional.of(s.replicaId());
+            case Syncing s -> Optional.of(s.primary());
+            case Lockstep s -> Optional.of(s.primary());
+            case GoingSolo s -> Optional.of(s.winner());
+            case Stopping s -> Optional.of(s.replicaId());
+            case FailingOver s -> Optional.of(s.lostReplica());
+        };
+    }
+
+    /** Returns the run right of the VM's lockstep secondary or disk mirror. */
+    public static Optional<ReplicaId> secondary(VmState state) {
+        return switch (state) {
+            case Syncing s -> Optional.of(s.secondary());
+            case Lockstep s -> Optional.of(s.secondary());
+            case Running s -> s.vm().mirror();
+            case Stopping s -> s.vm().mirror();
+            case Absent _,
+                    Stopped _,
+                    Waiting _,
+                    Placing _,
+                    Starting _,
+                    Pairing _,
+                    GoingSolo _,
+                    FailingOver _,
+                    BackingOff _ ->
+                    Optional.empty();
+        };
+    }
+
+    /**
+     * Returns whether the replica or mirror belongs to a running VM and is not being terminated.
+     */
+    public static boolean isInService(Present state, ReplicaId replica) {
+        var expected = Optional.of(replica);
+        return !(state instanceof Stopping || state instanceof FailingOver)
+                && (current(state).equals(expected) || secondary(state).equals(expected));
+    }
+
+    public static boolean isHostedBy(ReplicaId replicaId, ServerName server, Incarnation incarnation) {
+        return replicaId.server().equals(server) && replicaId.incarnation().equals(incarnation);
+    }
+
+    /**
+     * Returns whether the fencing proof applies to the replica. A proof for one incarnation
+     * (generation) of a server also covers all older incarnations.
+     */
+    public static boolean proofCovers(VmInput.FenceProved fenceProved, ReplicaId replicaId) {
+        return fenceProved.server().equals(replicaId.server())
+                && !replicaId.incarnation().isAfter(fenceProved.incarnation());
+    }
+
+    public static boolean isDownOrFailingOver(Present state) {
+        return current(state).isEmpty() || state instanceof VmState.FailingOver;
+    }
+
+    /**
+     * Returns whether a replica may still be running despite the proof. Lease expiry proves nothing
+     * about a lockstep replica, because its peer can keep it running without a lease. That remains
+     * possible until the replica leaves lockstep or the peer terminates (safety.md 14).
+     */
+    public static boolean mayRunDespiteProof(Vm vm, FencingProof proof) {
+        return proof.kind() == FencingProof.Kind.LEASE && !vm.terminatingReplicas().isEmpty();
+    }
+
+    public static boolean reportsServerLoss(VmInput input, ReplicaId replicaId) {
+        return switch (input) {
+            case VmInput.ServerLost(var server, var incarnation, _) ->
+                    isHostedBy(replicaId, server, incarnation);
+            case VmInput.FenceProved fenceProved -> proofCovers(fenceProved, replicaId);
+            default -> false;
+        };
+    }
+
+    /**
+     * Returns whether the input proves that the replica has terminated. Lease expiry does not
+     * count, because a lockstep peer can keep a replica running without a lease.
+     */
+    public static boolean provesTermination(VmInput input, ReplicaId replicaId) {
+        return switch (input) {
+            case VmInput.ReplicaGone(var terminated, _, _) -> terminated.equals(replicaId);
+            case VmInput.ReplicaStartFailed(var failed, _, _, _) -> failed.equals(replicaId);
+            // A server terminates a VM's older replicas before it starts a newer replica.
+            case VmInput.ReplicaStarted(var newer, _, _) ->
+                    isHostedBy(replicaId, newer.server(), newer.incarnation())
+                            && newer.epoch().isAfter(replicaId.epoch());
+            case VmInput.FenceProved fenceProved ->
+                    proofCovers(fenceProved, replicaId)
+                            && fenceProved.proof().kind() != FencingProof.Kind.LEASE;
+            default -> false;
+        };
+    }
+
+    /**
+     * Returns whether the input proves that the replica has terminated or that its server is lost.
+     * This weaker check suffices if the replica has no lockstep peer to keep it running.
+     */
+    public static boolean isTerminatedOrLost(VmInput input, ReplicaId replicaId) {
+        return provesTermination(input, replicaId) || reportsServerLoss(input, replicaId);
+    }
+}

@@ -1,0 +1,74 @@
+package dev.belay.cli.vm;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.cli.backup.BackupList;
+import dev.belay.cli.client.ApiPaths;
+import dev.belay.cli.client.CliException;
+import dev.belay.cli.common.Session;
+import java.util.List;
+import picocli.CommandLine.Option;
+
+/** The options of {@code belay vm delete} for removing the VM's backup schedule and snapshots. */
+final class BackupCleanupOptions {
+    @Option(names = "--remove-schedule", description = "Also remove its backup schedule")
+    private boolean removeSchedule;
+
+    @Option(
+            names = "--remove-snapshots",
+            description = "Also remove its snapshots, permanently. Backups are kept")
+    private boolean removeSnapshots;
+
+    /** Returns the snapshots to remove. Call this before the VM is deleted. */
+    List<ObjectNode> snapshotsToRemove(Session session, String vmName) throws InterruptedException {
+        return removeSnapshots
+                ? new BackupList(session)
+                        .listForVm(vmName).stream()
+                                .filter(row -> row.path("snapshot").asBoolean())
+                                .toList()
+                : List.of();
+    }
+
+    /**
+     * Removes the schedule and snapshots as requested. Call this only after the VM was deleted
+     * successfully.
+     */
+    void cleanUp(Session session, String vmName, List<ObjectNode> snapshots)
+            throws InterruptedException {
+        if (removeSchedule && hasBackupSchedule(session, vmName)) {
+            session.client().sendWithoutBody("DELETE", ApiPaths.vm(vmName) + "/backup/plan");
+        }
+        for (var snapshot : snapshots) {
+            new BackupList(session).remove(snapshot);
+        }
+        try {
+            reportRetainedBackups(session, vmName);
+        } catch (CliException e) {
+            // The VM was deleted, so this failure must not change the exit code.
+            session.err().println("WARNING: Cannot list the VM's backups: " + e.getMessage());
+        }
+    }
+
+    private static boolean hasBackupSchedule(Session session, String vmName)
+            throws InterruptedException {
+        return session.client().get("/backups").body().findValuesAsText("vm").contains(vmName);
+    }
+
+    private void reportRetainedBackups(Session session, String vmName) throws InterruptedException {
+        if (!removeSchedule && hasBackupSchedule(session, vmName)) {
+            session.err()
+                    .printf(
+                            "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never%n",
+                            vmName);
+        }
+        // Check both existing and deleted VMs, because a deleted VM continues to exist until it has
+        // stopped.
+        var backupsResponse = session.client().getIfExists(ApiPaths.vm(vmName) + "/backups");
+        if (backupsResponse.filter(response -> !response.body().isEmpty()).isPresent()
+                || new BackupList(session).isDeletedVmWithBackups(vmName)) {
+            session.err()
+                    .println(
+                            "To list the backups and snapshots that are kept: belay vm backups "
+                                    + vmName);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+package dev.belay.feature.status;
+
+import dev.belay.admin.NodeInfo;
+import dev.belay.feature.vm.VmResource;
+import dev.belay.http.ApiContext;
+import dev.belay.http.HandlerGroup;
+import dev.belay.http.Problem;
+import dev.belay.http.ProblemException;
+import dev.belay.http.QueryParameters;
+import dev.belay.http.Resource;
+import dev.belay.http.Responses;
+import dev.belay.http.RouteTable;
+import dev.belay.model.ServerName;
+import dev.belay.model.VmName;
+import dev.belay.replica.LoadSample;
+import dev.belay.server.ServerQueryHandler;
+import java.time.Duration;
+import java.util.List;
+import java.util.Optional;
+import java.util.TreeMap;
+import org.apache.pekko.http.javadsl.model.HttpRequest;
+import org.apache.pekko.http.javadsl.model.HttpResponse;
+
+/**
+ * Serves the resource usage history of VMs and servers. Each server stores the samples for itself
+ * and for the VMs that ran on it.
+ */
+record UsageHistoryResource(ApiContext api) implements Resource {
+    private static final int MIN_CLUSTER_VERSION = 3;
+    private static final Duration ASK_TIMEOUT = Duration.ofSeconds(1);
+
+    @Override
+    public void register(RouteTable routes) {
+        routes.onWithPathParameter("showVmLoad", this::showVmLoad);
+        routes.onWithPathParameter("showServerLoad", this::showServerLoad);
+    }
+
+    private HttpResponse showVmLoad(String name, HttpRequest request) {
+        boolean wholeDay = isWholeDayRequested(request);
+        var vm = VmResource.parseName(name);
+        VmResource.requireVm(api, vm);
+        return respondWithSamples(api.servers().reachableServers(), Optional.of(vm), wholeDay);
+    }
+
+    private HttpResponse showServerLoad(String name, HttpRequest request) {
+        boolean wholeDay = isWholeDayRequested(request);
+        var servers =
+                api.reader().nodes().stream()
+                        .map(NodeInfo::name)
+                        .filter(node -> node.value().equals(name))
+                        .toList();
+        if (servers.isEmpty()) {
+            throw new ProblemException(
+                    Problem.Code.SERVER_NOT_FOUND,
+                    "There is no server named '%s'.".formatted(QueryParameters.toDisplayText(name)),
+                    "List nodes: belay server list, or GET /api/v1/servers.");
+        }
+        return respondWithSamples(servers, Optional.empty(), wholeDay);
+    }
+
+    private static boolean isWholeDayRequested(HttpRequest request) {
+        return QueryParameters.parseAndValidate(request, "day").flag("day", false);
+    }
+
+    private HttpResponse respondWithSamples(
+            List<ServerName> servers, Optional<VmName> vm, boolean wholeDay) {
+        var replies =
+                HandlerGroup.await(
+                        api.servers()
+                                .<ServerQueryHandler.LoadResponse>askEach(
+                                        api.reader().clusterVersion() < MIN_CLUSTER_VERSION
+                                                ? List.of()
+                                                : servers,
+                                        replyTo ->
+                                                new ServerQueryHandler.GetLoad(
+                                                        vm, wholeDay, replyTo),
+                                        ASK_TIMEOUT));
+        // Keep one sample per timestamp. If a VM migrated during a sampling interval, both servers
+        // have a sample for that interval.
+        var samplesByTime = new TreeMap<Long, LoadSample>();
+        replies.values()
+                .forEach(reply ->
+                        reply.samples().forEach(sample -> samplesByTime.put(sample.at(), sample)));
+        return Responses.json(200, List.copyOf(samplesByTime.values()));
+    }
+}

@@ -1,0 +1,201 @@
+package dev.belay.node;
+
+import dev.belay.admin.ClusterReader;
+import dev.belay.admin.NodeInfo;
+import dev.belay.admin.Readiness;
+import dev.belay.cluster.ClusterModel;
+import dev.belay.cluster.NodeDirectory.Node;
+import dev.belay.cluster.lease.LeaseRenewer;
+import dev.belay.cluster.liveness.ApiExposureTracker;
+import dev.belay.cluster.liveness.NodeReport;
+import dev.belay.cluster.liveness.PeerClockMonitor;
+import dev.belay.cluster.version.NodeVersions;
+import dev.belay.config.NodeSettings;
+import dev.belay.decision.Singleton;
+import dev.belay.decision.cluster.ClusterState;
+import dev.belay.decision.cluster.ClusterStateMachine;
+import dev.belay.decision.cluster.ClusterView;
+import dev.belay.decision.cluster.QuorumStatus;
+import dev.belay.decision.server.ServerState;
+import dev.belay.decision.status.Concern;
+import dev.belay.decision.vm.state.ReplicaIds;
+import dev.belay.decision.vm.state.VmState;
+import dev.belay.feature.StatusSources;
+import dev.belay.fencing.FenceAgentMonitor;
+import dev.belay.model.ServerName;
+import dev.belay.persistence.raft.RaftJournal;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+
+/**
+ * Answers queries about the cluster's state, using this node's read model and the reports of other
+ * nodes.
+ */
+record ClusterStatusReader(
+        NodeSettings settings,
+        ClusterModel model,
+        RaftJournal journal,
+        StartupProgress startup,
+        Optional<LeaseRenewer> leaseRenewer,
+        NodeVersions versions,
+        PeerClockMonitor peerClocks,
+        ApiExposureTracker apiExposure,
+        FenceAgentMonitor fenceAgentMonitor,
+        StatusSources statusSources)
+        implements ClusterReader {
+    @Override
+    public <S> S state(Singleton<?, ?, S> singleton) {
+        return model.state(singleton);
+    }
+
+    @Override
+    public Optional<NodeReport> latestReportOf(ServerName node) {
+        return statusSources.reportOf(node);
+    }
+
+    @Override
+    public List<Concern> localNotices() {
+        return statusSources.concerns();
+    }
+
+    @Override
+    public int clusterVersion() {
+        return versions.clusterVersion();
+    }
+
+    @Override
+    public Optional<String> errorIfVersionBelow(int requiredVersion) {
+        return versions.featureUnavailableReason(requiredVersion);
+    }
+
+    @Override
+    public long changeCount() {
+        return model.changeCount();
+    }
+
+    @Override
+    public List<VmState.Present> vms() {
+        return List.copyOf(model.vms().values());
+    }
+
+    @Override
+    public List<NodeInfo> nodes() {
+        return settings.nodeDirectory().nodes().stream()
+                .map(node -> nodeInfo(node, model.server(node.name())))
+                .toList();
+    }
+
+    NodeInfo nodeInfo(Node node, Optional<ServerState> state) {
+        boolean isReachable = isReachable(node);
+        return new NodeInfo(
+                node.name(),
+                node.role().name().toLowerCase(Locale.ROOT),
+                node.address(),
+                node.api(),
+                node.voter(),
+                isReachable,
+                model.hostsOnlyUnreachablePairs(node.name()) && !isReachable
+                        ? "out-of-reach"
+                        : statusLabel(state, isReachable),
+                state,
+                model.activeVms().values().stream()
+                        .filter(vm ->
+                                ReplicaIds.current(vm)
+                                        .filter(replicaId -> replicaId.server().equals(node.name()))
+                                        .isPresent())
+                        .map(vm -> vm.name())
+                        .toList(),
+                peerClocks.clockSkew(node.name()),
+                apiExposure.isApiOpenToAll(node.name()),
+                model.peersCutOffFrom(node.name()),
+                fenceAgentMonitor.lastError(node.name()));
+    }
+
+    boolean isReachable(ServerName name) {
+        return name.equals(settings.nodeDirectory().self()) || model.isReachable(name);
+    }
+
+    private boolean isReachable(Node node) {
+        return isReachable(node.name());
+    }
+
+    private static String statusLabel(Optional<ServerState> state, boolean isReachable) {
+        return switch (state.orElse(new ServerState.Unknown())) {
+            case ServerState.Fencing _ -> "fencing";
+            case ServerState.Fenced _ -> "fenced";
+            case ServerState.Live live when isReachable && live.maintenance().isPresent() ->
+                    "maintenance";
+            case ServerState.Live live when isReachable ->
+                    live.failures().quarantined() ? "quarantined" : "up";
+            case ServerState.Live live ->
+                    live.fencingSuspension().isPresent() ? "frozen" : "unreachable";
+            case ServerState.Suspect _ -> "unreachable";
+            case ServerState.Unknown _ -> isReachable ? "up" : "absent";
+        };
+    }
+
+    @Override
+    public boolean isCaughtUp() {
+        return journal.isCurrent() && startup.isCaughtUp();
+    }
+
+    @Override
+    public ClusterView view() {
+        return model.displayView().withQuorum(quorumStatus());
+    }
+
+    private QuorumStatus quorumStatus() {
+        var voters = settings.nodeDirectory().nodes().stream().filter(Node::voter).toList();
+        return new QuorumStatus(
+                voters.stream().map(Node::name).toList(),
+                voters.stream().filter(node -> !isReachable(node)).map(Node::name).toList());
+    }
+
+    @Override
+    public ClusterState cluster() {
+        return model.cluster();
+    }
+
+    @Override
+    public Readiness readiness() {
+        return new Readiness(
+                notReadyReason().isEmpty(),
+                notReadyReason().orElse("ready"),
+                settings.nodeDirectory().self(),
+                journal.leader());
+    }
+
+    private Optional<String> notReadyReason() {
+        var journalProblem = journal.voterProblem();
+        if (journalProblem.isPresent()) {
+            return journalProblem;
+        }
+        if (journal.leader().isEmpty()) {
+            return Optional.of(
+                    "no quorum: a majority of the voting nodes must be up and connected");
+        }
+        var startupReason = startup.notReadyReason();
+        if (startupReason.isPresent()) {
+            return startupReason;
+        }
+        var leaseTermsMismatch =
+                model.cluster()
+                        .leaseTerms()
+                        .flatMap(clusterTerms ->
+                                ClusterStateMachine.leaseTermsMismatch(
+                                        clusterTerms, settings.leaseTerms()));
+        if (leaseTermsMismatch.isPresent()) {
+            return leaseTermsMismatch;
+        }
+        // A server gets a new incarnation number after each reboot. Compare the numbers, because
+        // the model may still show the server as live from before the reboot.
+        boolean isAdmitted =
+                leaseRenewer.isEmpty()
+                        || model.server(settings.nodeDirectory().self())
+                                .flatMap(ServerState::asLive)
+                                .map(live -> live.server().incarnation())
+                                .equals(leaseRenewer.map(LeaseRenewer::heldIncarnation));
+        return isAdmitted ? Optional.empty() : Optional.of("not admitted as a server yet");
+    }
+}

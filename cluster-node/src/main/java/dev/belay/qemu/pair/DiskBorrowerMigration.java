@@ -1,0 +1,110 @@
+package dev.belay.qemu.pair;
+
+import dev.belay.decision.VmInput.Timing;
+import dev.belay.model.PairAddress;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.migration.MigrationCanceler;
+import dev.belay.qemu.migration.MigrationSource;
+import dev.belay.qemu.migration.ResumeGuard;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replication.PairQmp;
+import dev.belay.qemu.replication.PairState;
+import dev.belay.qemu.replication.SyncContext;
+import dev.belay.replica.HypervisorException;
+import java.util.List;
+
+/**
+ * Migrates a <em>borrower</em> to its mirror server. A borrower is a guest whose local disks are
+ * outdated, so that it uses the mirror's disks over the network. Only memory needs to be
+ * transferred. Once QEMU reports completion, the guest may be running on the target, so it never
+ * resumes locally, even after an error. All methods block.
+ */
+public final class DiskBorrowerMigration {
+    private final QemuSettings settings;
+    private final PairMember member;
+    private final PairQmp qmp;
+    private final PairAddress targetAddress;
+    private final Runnable throwIfAborted;
+    private final SyncContext context;
+
+    public DiskBorrowerMigration(
+            QemuSettings settings,
+            PairMember member,
+            PairAddress targetAddress,
+            Runnable throwIfAborted,
+            SyncContext context) {
+        this.settings = settings;
+        this.member = member;
+        this.qmp = member.qmp();
+        this.targetAddress = targetAddress;
+        this.throwIfAborted = throwIfAborted;
+        this.context = context;
+    }
+
+    /** Runs the migration. If it fails, the guest keeps running on this server. */
+    public List<Timing> run() {
+        if (isMigrated(qmp)) {
+            return List.of();
+        }
+        var pairState =
+                new PairState(PairState.Stage.BORROWING, member.state().peer(), targetAddress);
+        try {
+            return new MigrationSource(
+                            settings,
+                            member.replica(),
+                            qmp,
+                            pairState,
+                            throwIfAborted,
+                            member::checkCoordinatorContact,
+                            context)
+                    .run();
+        } catch (RuntimeException e) {
+            MigrationCanceler.cancelAndWait(qmp);
+            if (isMigrated(qmp)) {
+                return List.of();
+            }
+            resumeAfterFailure();
+            throw new HypervisorException(
+                    member.replica().replicaId()
+                            + " could not be migrated to its mirror "
+                            + member.state().peer()
+                            + ": "
+                            + e.getMessage()
+                            + ". The VM keeps running, and Belay will retry.",
+                    true);
+        }
+    }
+
+    /** Checks the run state, because QEMU's migration status may refer to an earlier migration. */
+    private static boolean isMigrated(PairQmp qmp) {
+        return qmp.runState().equals("postmigrate");
+    }
+
+    private void resumeAfterFailure() {
+        if (member.replica().spec().adopted().isPresent()) {
+            new ResumeGuard(qmp).removeFromMigrationSource();
+        }
+        qmp.setMigrationCapabilities(
+                false, "return-path", "pause-before-switchover", "auto-converge");
+        if (!qmp.runState().equals("running")) {
+            qmp.tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
+        }
+    }
+
+    /**
+     * Resumes a guest that was paused by a disk failure. Throws if the guest has already migrated.
+     */
+    static void resume(PairMember member) {
+        if (isMigrated(member.qmp())) {
+            throw new HypervisorException(
+                    member.replica().replicaId()
+                            + " has already been migrated to "
+                            + member.state().peer()
+                            + ".",
+                    true);
+        }
+        if (!member.qmp().runState().equals("running")) {
+            member.qmp().tryRun("cont", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
+        }
+    }
+}

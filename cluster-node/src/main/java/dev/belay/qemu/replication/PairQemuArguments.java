@@ -1,0 +1,495 @@
+package dev.belay.qemu.replication;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.belay.model.Epoch;
+import dev.belay.model.PairAddress;
+import dev.belay.model.spec.DiskKind;
+import dev.belay.model.spec.DiskSpec;
+import dev.belay.model.spec.VmSpec;
+import dev.belay.qemu.disk.DiskCopyPaths;
+import dev.belay.qemu.host.QemuSettings;
+import dev.belay.qemu.qmp.QmpClient;
+import dev.belay.qemu.replica.QemuCommand;
+import dev.belay.qemu.runtime.Manifest;
+import dev.belay.qemu.runtime.ReplicaFiles;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Builds the QEMU identifiers, command lines and block nodes for a VM that is replicated across a
+ * pair of servers. In this class, "node" always means a QEMU block node. Identifiers include the
+ * secondary's epoch ({@code eS}), a replica number that is never reused.
+ *
+ * <p>The block graph depends on the role. In lockstep, the guest runs on both a primary and a
+ * secondary. A mirrored guest runs on one server and also writes its disks to a mirror on the
+ * other. A borrowing guest uses only the mirror's disks, because its local disks are outdated.
+ *
+ * <pre>
+ *  primary    vd0 (raw) → qc0.eS (quorum, both) → own0.eS (nbd) → storage daemon
+ *                                               → rep0.eS (replication) → repn0.eS (nbd) → secondary
+ *  mirrored   vd0 (raw) → qc0.eS (quorum, both) → own0.eS (nbd) → storage daemon
+ *                                               → repn0.eS (nbd) → the mirror's storage daemon
+ *  borrowing  vd0 (raw) → lent0.eS (nbd) → the mirror's storage daemon
+ *  secondary  vd0 (raw) → colo0 (quorum) → childs0 (replication) → active0 → hidden0 → parent0 (nbd) → storage daemon
+ * </pre>
+ *
+ * <p>The primary's writes reach the secondary's disk copy through the secondary's QEMU, which keeps
+ * the old data in {@code hidden} until the next checkpoint. The secondary's own writes go to {@code
+ * active}. Both disk copies therefore contain only the primary's writes. Each QEMU also has a
+ * direct connection to its local disk copy (not shown), which stays idle until the pair is
+ * dissolved.
+ */
+public final class PairQemuArguments {
+    private static final String EXPORT_PREFIX = "vd";
+
+    private PairQemuArguments() {}
+
+    // --- Names ---------------------------------------------------------------------------------
+
+    public static String mirrorJobId(int diskIndex, Epoch epoch) {
+        return "mirror" + diskIndex + "." + epoch;
+    }
+
+    /** Identifies the primary's connection to the peer's disk. */
+    public static String remoteNodeName(int diskIndex, Epoch epoch) {
+        return "repn" + diskIndex + "." + epoch;
+    }
+
+    /** Identifies the connection that carries the initial sync to a mirror's disk. */
+    public static String initialSyncNodeName(int diskIndex, Epoch epoch) {
+        return "fill" + diskIndex + "." + epoch;
+    }
+
+    /** Identifies the connection that copies only the changed blocks to a mirror's disk. */
+    public static String resyncNodeName(int diskIndex, Epoch epoch) {
+        return "chg" + diskIndex + "." + epoch;
+    }
+
+    /**
+     * Identifies the node that copies a block to the peer before the guest overwrites it locally.
+     */
+    public static String copyBeforeWriteNodeName(int diskIndex, Epoch epoch) {
+        return "kept" + diskIndex + "." + epoch;
+    }
+
+    /** Identifies a borrowing guest's connection to the mirror's disk. */
+    public static String borrowedDiskNodeName(int diskIndex, Epoch epoch) {
+        return "lent" + diskIndex + "." + epoch;
+    }
+
+    /**
+     * Identifies the export that a secondary or mirror reads to compute the checksums of its disk
+     * copy.
+     */
+    public static String checksumExportName(int diskIndex) {
+        return "sums" + diskIndex;
+    }
+
+    /**
+     * Identifies the bitmap of blocks that differ from the peer's copy. It holds the result of the
+     * comparison plus all later writes.
+     */
+    public static String diffBitmapName(Epoch epoch) {
+        return "differs." + epoch;
+    }
+
+    /**
+     * Identifies a node that has the size of a disk but stores no data. Writing to it populates a
+     * bitmap.
+     */
+    public static String scratchNodeName(int diskIndex, Epoch epoch) {
+        return "scr" + diskIndex + "." + epoch;
+    }
+
+    public static String resyncJobId(int diskIndex, Epoch epoch) {
+        return "refill" + diskIndex + "." + epoch;
+    }
+
+    /**
+     * Identifies the bitmap of blocks that the peer may be missing. Belay 0.2.0 used the prefix
+     * {@code missed}; its bitmaps omit unflushed writes and must not be reused.
+     */
+    public static String missedWritesBitmapName(Epoch epoch) {
+        return "lacks." + epoch;
+    }
+
+    /** Returns whether the node connects a primary to the peer's disks. */
+    public static boolean isPeerDiskNode(String nodeName, Epoch epoch) {
+        return nodeName.matches("(repn|fill|chg|lent)\\d+\\." + epoch);
+    }
+
+    /**
+     * Identifies the primary's second connection to its local disk copy. A quorum node cannot share
+     * the first connection with {@code vd}.
+     */
+    public static String localNodeName(int diskIndex, Epoch epoch) {
+        return "own" + diskIndex + "." + epoch;
+    }
+
+    public static String replicationNodeName(int diskIndex, Epoch epoch) {
+        return "rep" + diskIndex + "." + epoch;
+    }
+
+    public static String quorumNodeName(int diskIndex, Epoch epoch) {
+        return "qc" + diskIndex + "." + epoch;
+    }
+
+    public static String placeholderNodeName(int diskIndex, Epoch epoch) {
+        return "gap" + diskIndex + "." + epoch;
+    }
+
+    /** Returns the placeholder node and its child, in deletion order. */
+    public static List<String> placeholderNodeNames(int diskIndex, Epoch epoch) {
+        return List.of(placeholderNodeName(diskIndex, epoch), nullNodeName(diskIndex, epoch));
+    }
+
+    private static String nullNodeName(int diskIndex, Epoch epoch) {
+        return "gapn" + diskIndex + "." + epoch;
+    }
+
+    /** Returns all nodes that a primary adds for its pair, in deletion order. */
+    public static List<String> primaryNodeNames(int diskIndex, Epoch epoch) {
+        return List.of(
+                quorumNodeName(diskIndex, epoch),
+                replicationNodeName(diskIndex, epoch),
+                remoteNodeName(diskIndex, epoch),
+                initialSyncNodeName(diskIndex, epoch),
+                resyncNodeName(diskIndex, epoch),
+                localNodeName(diskIndex, epoch),
+                placeholderNodeName(diskIndex, epoch),
+                nullNodeName(diskIndex, epoch),
+                scratchNodeName(diskIndex, epoch));
+    }
+
+    public static String secondaryExportName(int diskIndex) {
+        return EXPORT_PREFIX + diskIndex;
+    }
+
+    public static String migrationUri(String host, int port) {
+        return "tcp:" + endpoint(host, port);
+    }
+
+    /** Formats a host and port, enclosing an IPv6 address in brackets. */
+    public static String endpoint(String host, int port) {
+        return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;
+    }
+
+    /**
+     * Identifies the secondary's connection to its disk copy. The primary's writes also use this
+     * connection.
+     */
+    public static String parentNodeName(int diskIndex) {
+        return "parent" + diskIndex;
+    }
+
+    static List<String> secondaryNodeNames(int diskIndex) {
+        return List.of(
+                "colo" + diskIndex,
+                "childs" + diskIndex,
+                "active" + diskIndex,
+                "hidden" + diskIndex,
+                parentNodeName(diskIndex),
+                checksumExportName(diskIndex));
+    }
+
+    /** Returns the primary's character devices that connect a NIC to the secondary. */
+    public static List<String> peerChardevs(int nicIndex) {
+        return List.of("mirror0-" + nicIndex, "compare1-" + nicIndex);
+    }
+
+    public static List<String> primaryChardevs(int nicIndex) {
+        return List.of(
+                "mirror0-" + nicIndex,
+                "compare1-" + nicIndex,
+                // Each client must be removed before its server.
+                "compare0in-" + nicIndex,
+                "compare0-" + nicIndex,
+                "compareout0-" + nicIndex,
+                "compareout-" + nicIndex);
+    }
+
+    /**
+     * Returns the objects in deletion order: the compare object precedes its thread and its
+     * sockets.
+     */
+    public static List<String> primaryFilterObjectIds(int nicIndex) {
+        return List.of(
+                "comp0-" + nicIndex, "iocmp-" + nicIndex, "m0-" + nicIndex, "redire0-" + nicIndex, "redire1-" + nicIndex);
+    }
+
+    /**
+     * Identifies the rewriter filter, which remains after a takeover to adjust the TCP sequence
+     * numbers of open connections.
+     */
+    public static String rewriterId(int nicIndex) {
+        return "rew0-" + nicIndex;
+    }
+
+    static List<String> secondaryFilterObjectIds(int nicIndex) {
+        return List.of("f2-" + nicIndex, "f1-" + nicIndex);
+    }
+
+    public static List<String> secondaryChardevs(int nicIndex) {
+        return List.of("red0-" + nicIndex, "red1-" + nicIndex);
+    }
+
+    // --- The secondary's command line ----------------------------------------------------------
+
+    /**
+     * Returns the command line of a migration target, which has the same virtual hardware as the
+     * source.
+     *
+     * @param placeholderSizes maps disk index to size in bytes, for the disks that QEMU cannot open
+     *     yet
+     */
+    public static List<String> migrationTargetArgs(
+            QemuSettings settings,
+            String machineType,
+            Manifest manifest,
+            ReplicaFiles files,
+            Map<Integer, Long> placeholderSizes) {
+        var spec = manifest.spec();
+        // The guest starts paused, and is resumed only once the cluster has committed the
+        // migration.
+        var args =
+                QemuCommand.qemuArgs(
+                        settings,
+                        machineType,
+                        spec,
+                        files,
+                        manifest.taps(),
+                        diskIndex -> diskNodeArgs(settings, manifest, placeholderSizes, diskIndex));
+        args.addAll(List.of("-incoming", "defer"));
+        return args;
+    }
+
+    /**
+     * Returns the arguments for a disk's block nodes, using a placeholder while another server has
+     * the disk open.
+     */
+    public static List<String> diskNodeArgs(
+            QemuSettings settings,
+            Manifest manifest,
+            Map<Integer, Long> placeholderSizes,
+            int diskIndex) {
+        var size = placeholderSizes.get(diskIndex);
+        var epoch = manifest.replicaId().epoch();
+        return size == null
+                ? QemuCommand.localDiskArgs(
+                        settings, epoch, manifest.spec(), diskIndex, manifest.nbdPort())
+                : placeholderArgs(diskIndex, epoch, size);
+    }
+
+    private static List<String> placeholderArgs(int diskIndex, Epoch epoch, long size) {
+        var args = new ArrayList<String>();
+        placeholderNodes(diskIndex, epoch, size).forEach(node -> args.addAll(blockdevArgs(node)));
+        args.addAll(QemuCommand.topNodeArgs(diskIndex, placeholderNodeName(diskIndex, epoch)));
+        return args;
+    }
+
+    /**
+     * Returns the command line of a secondary. The guest sees the same machine as on the primary;
+     * only the disk and NIC backends differ.
+     */
+    public static List<String> secondaryArgs(
+            QemuSettings settings, String machineType, Manifest manifest, ReplicaFiles files) {
+        var diskPaths = new DiskCopyPaths(settings);
+        var spec = manifest.spec();
+        var epoch = manifest.replicaId().epoch();
+        var args = QemuCommand.commonArgs(settings, machineType, spec, files, List.of());
+        for (var nicIndex = 0; nicIndex < spec.nics().size(); nicIndex++) {
+            QemuCommand.addNic(spec, nicIndex, manifest.taps().get(nicIndex), args);
+        }
+        for (var diskIndex = 0; diskIndex < spec.disks().size(); diskIndex++) {
+            var disk = spec.disks().get(diskIndex);
+            var port = manifest.nbdPort();
+            args.addAll(QemuCommand.localCopyArgs(settings, epoch, spec, diskIndex, port));
+            args.addAll(
+                    blockdevArgs(
+                            QemuCommand.nbdNode(
+                                    parentNodeName(diskIndex),
+                                    settings.nbdAddress(),
+                                    port,
+                                    QemuCommand.exportName(spec, diskIndex, epoch))));
+            if (disk.isTpm()) {
+                // Belay writes to this disk at arbitrary times, which would break QEMU's
+                // replication.
+                args.addAll(
+                        QemuCommand.topNodeArgs(
+                                diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
+                continue;
+            }
+            args.addAll(
+                    blockdevArgs(
+                            overlayNode(
+                                    files,
+                                    "hidden" + diskIndex,
+                                    diskPaths.hiddenOverlay(spec.name(), disk, epoch),
+                                    parentNodeName(diskIndex))));
+            args.addAll(
+                    blockdevArgs(
+                            overlayNode(
+                                    files,
+                                    "active" + diskIndex,
+                                    diskPaths.activeOverlay(spec.name(), disk, epoch),
+                                    "hidden" + diskIndex)));
+            // top-id must refer to the topmost node, or the first checkpoint fails silently.
+            args.addAll(
+                    blockdevArgs(
+                            QmpClient.arguments()
+                                    .put("driver", "replication")
+                                    .put("node-name", "childs" + diskIndex)
+                                    .put("mode", "secondary")
+                                    .put("top-id", QemuCommand.topNodeName(diskIndex))
+                                    .put("file", "active" + diskIndex)));
+            args.addAll(
+                    blockdevArgs(
+                            newQuorumNode("colo" + diskIndex, 1, List.of("childs" + diskIndex))));
+            args.addAll(QemuCommand.topNodeArgs(diskIndex, "colo" + diskIndex));
+            args.addAll(QemuCommand.diskDeviceArgs(spec, diskIndex));
+        }
+        for (var nicIndex = 0; nicIndex < spec.nics().size(); nicIndex++) {
+            args.addAll(secondaryFilterArgs(settings.nbdAddress(), nicIndex));
+        }
+        args.addAll(List.of("-incoming", "defer"));
+        return args;
+    }
+
+    private static List<String> blockdevArgs(ObjectNode node) {
+        return List.of("-blockdev", node.toString());
+    }
+
+    private static ObjectNode overlayNode(
+            ReplicaFiles files, String name, Path file, String backingNode) {
+        var node = QmpClient.arguments().put("driver", "qcow2").put("node-name", name);
+        node.set("file", UnflushedOverlays.blockdevOptions(files, name, file));
+        return node.put("backing", backingNode);
+    }
+
+    private static List<String> secondaryFilterArgs(String host, int nicIndex) {
+        var listenOptions =
+                ",host=" + QemuCommand.escapeOption(host) + ",port=0,server=on,wait=off";
+        var filterOptions =
+                ",id=%s-" + nicIndex + ",netdev=hn" + nicIndex + ",queue=%s,vnet_hdr_support=on%s";
+        return List.of(
+                "-chardev",
+                "socket,id=red0-" + nicIndex + listenOptions,
+                "-chardev",
+                "socket,id=red1-" + nicIndex + listenOptions,
+                "-object",
+                "filter-redirector" + filterOptions.formatted("f1", "tx", ",indev=red0-" + nicIndex),
+                "-object",
+                "filter-redirector" + filterOptions.formatted("f2", "rx", ",outdev=red1-" + nicIndex),
+                "-object",
+                "filter-rewriter" + filterOptions.formatted("rew0", "all", ""));
+    }
+
+    // --- The primary's nodes -------------------------------------------------------------------
+
+    public static ObjectNode remoteNode(String nodeName, int diskIndex, PairAddress peerAddress) {
+        return QemuCommand.nbdNode(
+                nodeName, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
+    }
+
+    /**
+     * Returns a node that connects directly to a mirror's storage daemon. Unlike a secondary, a
+     * mirror runs no guest, so the writes need not pass through a QEMU.
+     */
+    public static ObjectNode mirrorNode(
+            String nodeName, Manifest primary, int diskIndex, Epoch epoch, PairAddress peerAddress) {
+        return QemuCommand.nbdNode(
+                nodeName,
+                peerAddress.host(),
+                peerAddress.nbdPort(),
+                QemuCommand.exportName(primary.spec(), diskIndex, epoch));
+    }
+
+    public static ObjectNode localNode(
+            QemuSettings settings, Manifest primary, int diskIndex, Epoch epoch) {
+        return QemuCommand.namedLocalCopyNode(
+                localNodeName(diskIndex, epoch),
+                settings,
+                primary.replicaId().epoch(),
+                primary.spec(),
+                diskIndex,
+                primary.nbdPort());
+    }
+
+    public static ObjectNode replicationNode(int diskIndex, Epoch epoch) {
+        return QmpClient.arguments()
+                .put("driver", "replication")
+                .put("node-name", replicationNodeName(diskIndex, epoch))
+                .put("mode", "primary")
+                .put("file", remoteNodeName(diskIndex, epoch));
+    }
+
+    /**
+     * Returns a quorum node that acknowledges a write only when both copies have it. With a
+     * threshold of one, the guest would continue alone before the cluster has allowed that.
+     */
+    public static ObjectNode quorumNode(int diskIndex, Epoch epoch, String peerNode) {
+        return newQuorumNode(
+                        quorumNodeName(diskIndex, epoch),
+                        2,
+                        List.of(localNodeName(diskIndex, epoch), peerNode))
+                .put("discard", "unmap");
+    }
+
+    private static ObjectNode newQuorumNode(String name, int threshold, List<String> children) {
+        var node =
+                QmpClient.arguments()
+                        .put("driver", "quorum")
+                        .put("node-name", name)
+                        .put("vote-threshold", threshold)
+                        .put("read-pattern", "fifo");
+        children.forEach(node.putArray("children")::add);
+        return node;
+    }
+
+    /**
+     * Returns the nodes of a placeholder, which replaces the second child of a quorum node. QEMU
+     * removes a child only if enough children remain for the vote threshold.
+     *
+     * <p>The placeholder accepts flushes. It rejects reads, because the guest would otherwise read
+     * zeroes. It also rejects writes, because no bitmap is recording yet which writes the peer
+     * misses. A rejected write pauses the guest and is retried later.
+     */
+    public static List<ObjectNode> placeholderNodes(int diskIndex, Epoch epoch, long size) {
+        var failingNode =
+                QmpClient.arguments()
+                        .put("driver", "blkdebug")
+                        .put("node-name", placeholderNodeName(diskIndex, epoch))
+                        .put("image", nullNodeName(diskIndex, epoch));
+        var errors = failingNode.putArray("inject-error");
+        for (var iotype : List.of("read", "write", "write-zeroes", "discard")) {
+            errors.addObject().put("event", "none").put("iotype", iotype);
+        }
+        return List.of(
+                QmpClient.arguments()
+                        .put("driver", "null-co")
+                        .put("node-name", nullNodeName(diskIndex, epoch))
+                        .put("size", size)
+                        .put("read-zeroes", true),
+                failingNode);
+    }
+
+    // --- Validation ---
+
+    /**
+     * Adds a message for each reason why the VM cannot run in lockstep (protection level SYSTEM).
+     */
+    public static void validateForLockstep(VmSpec spec, List<String> problems) {
+        for (DiskSpec disk : spec.disks()) {
+            if (disk.kind() != DiskKind.MIRRORED) {
+                problems.add(
+                        "Disk '"
+                                + disk.name()
+                                + "' is "
+                                + disk.kind()
+                                + ", but level SYSTEM requires a copy of every disk on each server. Make the disk MIRRORED or use level RESTART.");
+            }
+        }
+    }
+}
