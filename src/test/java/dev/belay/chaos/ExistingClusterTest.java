@@ -26,8 +26,8 @@ class ExistingClusterTest {
             Map.of(
                     "/api/v1/vms/try",
                     "{\"name\":\"try\",\"level\":\"RESTART\",\"address\":\"10.0.0.9\",\"primary\":\"alpha\"}",
-                    "/api/v1/vms/homeless",
-                    "{\"name\":\"homeless\",\"address\":null}",
+                    "/api/v1/vms/no-address",
+                    "{\"name\":\"no-address\",\"address\":null}",
                     "/api/v1/vms/shop",
                     "{\"name\":\"shop\",\"level\":\"RESTART\",\"address\":\"10.0.0.8\"}",
                     "/api/v1/servers",
@@ -145,7 +145,7 @@ class ExistingClusterTest {
     void rejectsUnknownNamesAndVmsWithoutAddress() {
         assertThatThrownBy(() -> cluster(List.of("typo"), List.of(), Optional.empty()))
                 .hasMessageContaining("unknown VM 'typo'");
-        assertThatThrownBy(() -> cluster(List.of("homeless"), List.of(), Optional.empty()))
+        assertThatThrownBy(() -> cluster(List.of("no-address"), List.of(), Optional.empty()))
                 .hasMessageContaining("has no address");
         assertThatThrownBy(() -> cluster(List.of("try"), List.of("typo"), Optional.empty()))
                 .hasMessageContaining("unknown server 'typo'");

@@ -63,7 +63,7 @@ class DampingSystemTest {
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
         assumeThat(killedAt)
-                .as("time of the server failure (may be too late on a busy machine)")
+                .as("the test is conclusive only if the server failed while failover was disarmed")
                 .isBefore(disarmedUntil);
     }
 

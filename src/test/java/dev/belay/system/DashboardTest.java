@@ -20,7 +20,7 @@ class DashboardTest {
                 .allSatisfy(tile -> {
                     assertThat(tile.at("/targets/0/expr").asText()).doesNotContain("vector(");
                     assertThat(tile.at("/targets/0/instant").asBoolean())
-                            .as("no old value is shown")
+                            .as("tile shows only the current value")
                             .isTrue();
                     assertThat(tile.at("/fieldConfig/defaults/thresholds/steps/0/color").asText())
                             .isEqualTo("red");

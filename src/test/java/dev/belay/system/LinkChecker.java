@@ -26,7 +26,7 @@ final class LinkChecker {
         for (var link : findMatches(LINK, page)) {
             var target =
                     link.group(1).isEmpty() ? page : page.resolveSibling(link.group(1)).normalize();
-            assertThat(target).as("a link of %s", page).exists().startsWith(root);
+            assertThat(target).as("link target in %s", page).exists().startsWith(root);
             if (link.group(2) != null) {
                 assertThat(anchors(target)).as("headings of %s", target).contains(link.group(2));
             }

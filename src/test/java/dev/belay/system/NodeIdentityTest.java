@@ -106,7 +106,7 @@ class NodeIdentityTest {
 
         assertThat(cluster.serverOf("web")).isEqualTo(server);
         assertThat(cluster.epoch("web"))
-                .as("epoch of the VM, which must not restart")
+                .as("epoch of the VM (a restart would increase it)")
                 .isEqualTo(epoch);
         cluster.assertSingleQemu("web");
         cluster.deleteVm("web");

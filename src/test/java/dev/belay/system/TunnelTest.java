@@ -88,7 +88,7 @@ class TunnelTest {
                 .untilAsserted(() ->
                         assertThat(publicKey(server)).hasSameSizeAs(oldKey).isNotEqualTo(oldKey));
 
-        assertThat(cluster.epoch("mail")).as("epoch of the VM").isEqualTo(epoch);
+        assertThat(cluster.epoch("mail")).as("epoch of the VM (a failover would increase it)").isEqualTo(epoch);
         assertThat(guest.appendLineToDisk("line")).isPresent();
         assertThat(eavesdropper.plaintextPackets()).as("plaintext packets").isZero();
         cluster.deleteVm("mail");
@@ -103,7 +103,7 @@ class TunnelTest {
             lockstepVm.assertUninterruptedWithWrites(() -> setEncryption("POST", true), "");
 
             assertThat(lockstepVm.vmJson().path("epoch").asLong())
-                    .as("epoch of the VM")
+                    .as("epoch of the VM (a failover would increase it)")
                     .isEqualTo(epoch);
             lockstepVm.assertNoClientErrors();
         }

@@ -266,7 +266,7 @@ public final class ServerSideInvariants {
                                                     && write.incarnation().equals(incarnation))
                                     .isPresent();
                     assertThat(persisted || isCleanedUp(before, incarnation))
-                            .as("signed off before the cleanup was persisted: " + description)
+                            .as("shutdown announced before the cleanup was persisted: " + description)
                             .isTrue();
                 }
                 case IncarnationCommand.ShutDownGuests _,

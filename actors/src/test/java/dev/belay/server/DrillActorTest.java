@@ -69,8 +69,8 @@ class DrillActorTest {
     void refusesConcurrentDrills() throws Exception {
         assertThat(busyReason()).isEmpty();
         assertThat(prepare()).isEmpty();
-        assertThat(busyReason()).as("a drill of another server").isPresent();
-        assertThat(prepare()).as("a second drill of this server").isPresent();
+        assertThat(busyReason()).as("blocks drills on other servers").isPresent();
+        assertThat(prepare()).as("refuses a second drill on this server").isPresent();
 
         drillActor.tell(new DrillActor.Isolate());
 

@@ -91,7 +91,7 @@ class ServerNodeTest {
                                 requestedStopMode.complete(arguments[2]);
                                 yield new CompletableFuture<>();
                             }
-                            case "qemu" -> Optional.empty();
+                            case "qemuInfo" -> Optional.empty();
                             case "remainingSyncTimes" -> Map.of();
                             default -> method.getReturnType() == boolean.class ? false : null;
                         };

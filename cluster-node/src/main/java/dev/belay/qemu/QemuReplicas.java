@@ -183,7 +183,7 @@ final class QemuReplicas implements Replicas {
                                             .filter(_ -> !pairs.isLockstepMember(replicaId))
                                             .orElseThrow(() ->
                                                     new HypervisorException(
-                                                            "The VM does not run here alone.",
+                                                            "The VM is not active on this server, or is running in lockstep.",
                                                             false));
                             try {
                                 new DiskResize(context.settings(), replica).growTo(disks);
@@ -191,7 +191,7 @@ final class QemuReplicas implements Replicas {
                             } catch (IOException | RuntimeException e) {
                                 replica.setResizeFailure(
                                         Optional.of(
-                                                "A disk could not be resized, and has no mirror until it is. Belay retries, and a restart also resizes it. Cause: "
+                                                "A disk could not be resized, and has no mirror until the resize succeeds. Belay retries, and a restart also resizes it. Cause: "
                                                         + e.getMessage()));
                                 throw e;
                             }

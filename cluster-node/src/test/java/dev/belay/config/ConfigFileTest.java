@@ -132,9 +132,9 @@ class ConfigFileTest {
                 "Winter#2026",
                 "2026#1",
                 "a//b",
-                "'geheim'",
-                "“geheim”",
-                "geheim!",
+                "'secret'",
+                "“secret”",
+                "secret!",
                 "ab=cd",
                 "a:b",
                 "pa$word"
@@ -187,7 +187,7 @@ class ConfigFileTest {
                         "line 2",
                         "'node.data-dir' has no value"),
                 Arguments.of(
-                        "belay {\n x { password = #geheim\n }\n}",
+                        "belay {\n x { password = #secret\n }\n}",
                         "line 2",
                         "'password' has no value"),
                 Arguments.of("belay:\n  node:\n    name: alpha\n", "line 1", "put them in braces"),

@@ -59,7 +59,7 @@ class HttpsRedirectTest {
             var serverCertificate =
                     (X509Certificate) page.sslSession().orElseThrow().getPeerCertificates()[0];
             assertThat(serverCertificate.getExtendedKeyUsage())
-                    .as("serverAuth")
+                    .as("the OID of serverAuth")
                     .containsExactly("1.3.6.1.5.5.7.3.1");
             assertThatThrownBy(() ->
                             client.send(

@@ -373,10 +373,10 @@ class ReplicaStateMachineTest {
     @Test
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
         var syncFailed =
-                new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs", false);
+                new ReplicaInput.SyncFailed(ALPHA_REPLICA, BETA_REPLICA, "QEMU is not responding", false);
         var stuck = applyInputs(unpairedState(), syncCommand(BETA_REPLICA), syncFailed);
         var peerLostReport =
-                new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU hangs"));
+                new NotifyEntity(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "QEMU is not responding"));
         assertThat(stuck.commands()).containsExactly(peerLostReport);
         var queried =
                 applyInputs(
@@ -473,7 +473,7 @@ class ReplicaStateMachineTest {
     @Test
     void peerLossDoesNotHideEarlierDiskFailure() {
         var diskFailed = new VmInput.DiskFailed(ALPHA_REPLICA, "root", "I/O error");
-        var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent");
+        var peerLost = new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat");
         var transition =
                 applyInputs(
                         unpairedState(),
@@ -513,7 +513,7 @@ class ReplicaStateMachineTest {
         return new Running(
                 ALPHA_REPLICA,
                 "pid 1",
-                Optional.of(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "silent")),
+                Optional.of(new VmInput.PeerLost(ALPHA_REPLICA, BETA_REPLICA, "no heartbeat")),
                 role);
     }
 
@@ -600,7 +600,7 @@ class ReplicaStateMachineTest {
                 inputs.add(new ReplicaInput.GoSoloFailed(replicaId, peer, "test failure"));
                 inputs.add(
                         new ReplicaInput.ProblemDetected(
-                                replicaId, new VmInput.PeerLost(replicaId, peer, "silent")));
+                                replicaId, new VmInput.PeerLost(replicaId, peer, "no heartbeat")));
                 inputs.add(
                         new ReplicaInput.Discovered(
                                 replicaId, true, "found", new Syncing(peer, false)));

@@ -90,7 +90,7 @@ class StartQueueTest {
 
         assertThat(enqueue(startCommand("high", 100))).containsExactly("high");
         assertThat(enqueue(startCommand("highest", 200)))
-                .as("concurrency is capped at twice the limit")
+                .as("even higher priorities get at most twice the normal number of slots")
                 .isEmpty();
         assertThat(finish(startCommand("low", 1))).containsExactly("highest");
     }

@@ -159,7 +159,7 @@ public final class ServerCommand extends ApiCommand {
     @Command(
             description = {
                 "Permanently remove a node from the cluster. Its name cannot be reused.",
-                "Evacuate a server first (belay server maintenance). A failed server must be fenced."
+                "Before you remove a server, evacuate it (belay server maintenance). A failed server must be fenced."
             })
     int remove(@Parameters(paramLabel = "<name>", description = "Node name") String name) {
         return connection.run(session -> {

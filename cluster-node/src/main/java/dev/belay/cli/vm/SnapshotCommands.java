@@ -87,7 +87,7 @@ final class SnapshotCommands {
 
         @Option(
                 names = "--deleted",
-                description = "Those of deleted VMs, even if a new VM has the name")
+                description = "Select the snapshots of deleted VMs, even if a new VM has the name")
         private boolean forDeletedVms;
 
         @Option(

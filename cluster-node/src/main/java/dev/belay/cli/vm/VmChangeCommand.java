@@ -21,7 +21,7 @@ import picocli.CommandLine.Spec;
         aliases = "edit",
         description = {
             "Change a VM's settings, or replace its whole specification.",
-            "With only a name, opens the specification in $EDITOR. Except for ISOs and larger mirrored disks, changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
+            "With only a name, opens the specification in $EDITOR. You can change ISOs and grow mirrored disks while the VM runs. Other changes that are visible to the guest require a stopped VM. Mirrored disks keep their data. If you remove one, its files are kept."
         })
 final class VmChangeCommand extends VmSubcommand {
 
@@ -98,7 +98,7 @@ final class VmChangeCommand extends VmSubcommand {
     @Option(
             names = "--from-libvirt",
             description =
-                    "For an adopted VM: take over the definition that was edited on this server")
+                    "For an adopted VM: apply the libvirt definition that was edited on this server")
     private boolean fromLibvirt;
 
     @Override

@@ -139,7 +139,7 @@ public final class VmCommand extends ApiCommand {
                             paramLabel = "e<N>",
                             converter = OldDisksConverter.class,
                             description =
-                                    "Reuse the mirrored disks of the last deleted VM with this name. If several left disks behind, select one by its latest epoch")
+                                    "Reuse the mirrored disks of the last deleted VM with this name. If several deleted VMs left disks behind, select one by its latest epoch")
                     String oldDisks,
             @Option(
                             names = "--with-disks-of",

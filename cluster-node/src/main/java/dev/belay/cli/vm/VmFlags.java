@@ -27,7 +27,7 @@ final class VmFlags {
             names = "--disk",
             paramLabel = "<size>",
             description =
-                    "Without a file: size of the mirrored disk, such as 32G. Default: that of the image, or 20G")
+                    "Without a file: size of the mirrored disk, such as 32G. Default: the image's size, or 20G")
     private Optional<String> diskSize = Optional.empty();
 
     @Option(

@@ -150,7 +150,7 @@ class CrossSiteCheckTest {
                     .isEqualTo(isAccepted);
         }
         assertThat(findProblem(Optional.empty(), HttpMethods.GET, "alpha:7350", origin))
-                .as("a foreign page cannot read the response")
+                .as("GET is allowed, because a page from another site cannot read the response")
                 .isEmpty();
     }
 
@@ -173,7 +173,7 @@ class CrossSiteCheckTest {
             assertThat(node.cluster.vms()).isEmpty();
 
             assertThat(sendCreateRequest(node, headers + "\r\nAuthorization: Bearer " + TOKEN))
-                    .as("a foreign page does not have the token")
+                    .as("accepted with the token, which a page from another site cannot have")
                     .contains(" 201 ");
         }
     }

@@ -368,7 +368,7 @@ class RealDiskCopyFilesTest {
     @ValueSource(longs = {0, 8})
     void discardsUnusedCopyFromFailedFirstStart(long formerVmEpoch) throws IOException {
         diskCopies.prepareForStart(spec(disk("a")), EPOCH, DiskHistory.NONE);
-        Files.writeString(diskCopies.paths().diskFile(VM, disk("a")), "half an image");
+        Files.writeString(diskCopies.paths().diskFile(VM, disk("a")), "partial image");
         diskCopies.prepareForStart(
                 spec(disk("a")), NEXT_EPOCH, new DiskHistory(new Epoch(formerVmEpoch), false));
         assertThat(diskCopies.paths().diskFile(VM, disk("a"))).hasSize(MIB);

@@ -45,7 +45,7 @@ public final class VmDecisionInvariants {
                             .as("%s is on a server with up-to-date disks: %s", replicaId, upToDate)
                             .isTrue();
                     assertThat(activeReplicaId)
-                            .as("no other run right may be active when %s is granted", replicaId)
+                            .as("no other replica may be active when %s is permitted to run", replicaId)
                             .isEmpty();
                     assertThat(replicaId.epoch())
                             .as("the epoch increases by one")
@@ -226,7 +226,7 @@ public final class VmDecisionInvariants {
                                 .isEqualTo(epochBeforeEvent);
             }
             assertThat(ReplicaIds.current(state))
-                    .as("the active run right after %s", event)
+                    .as("the active replica after %s", event)
                     .isEqualTo(activeReplicaId);
             if (state instanceof VmState.Present present) {
                 assertThat(
@@ -250,7 +250,7 @@ public final class VmDecisionInvariants {
             }
         }
         assertThat(mirror(state).isEmpty() || ReplicaIds.current(state).isPresent())
-                .as("a mirror requires an active run right: %s", state)
+                .as("a mirror requires an active replica: %s", state)
                 .isTrue();
         for (var action : decision.actions()) {
             switch (action) {

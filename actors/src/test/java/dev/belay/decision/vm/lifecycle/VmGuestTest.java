@@ -101,7 +101,7 @@ class VmGuestTest {
                     .as("a power-off is not a failover")
                     .isZero();
             assertThat(VmStateMachine.vm(starting).consecutiveFailures())
-                    .as("a power-off still increases the restart backoff")
+                    .as("a power-off does increase the restart backoff")
                     .isEqualTo(1);
         }
 

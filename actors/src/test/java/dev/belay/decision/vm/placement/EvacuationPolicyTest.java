@@ -286,7 +286,7 @@ class EvacuationPolicyTest {
         void reportsBlockedWhenNoServerHasCapacity() {
             var context = context(ALPHA_IN_MAINTENANCE, upServer(BETA, INCARNATION_1, MEMORY_MIB));
             assertThat(stateAfter(UNPAIRED, context, TICK))
-                    .as("the VM still reserves beta for a disk mirror")
+                    .as("beta is too small for a secondary, but can hold a disk mirror")
                     .isInstanceOf(Pairing.class);
             var mirrored =
                     lockstepVm().withGrantedEpoch(EPOCH_8).withMirror(BETA_REPLICA).withUpToDateDisksOn(ALPHA);

@@ -294,7 +294,7 @@ class UnhealthyServerTest {
                 .as("both disks have failed")
                 .isEqualTo(BETA_REPLICA);
         assertThat(winner(context(withComponents(alpha, failedDisk), HEALTHY_BETA), primaryRequest))
-                .as("the primary's claim is granted because its output may be blocked")
+                .as("the primary's request is granted, because its output may be blocked until then")
                 .isEqualTo(ALPHA_REPLICA);
     }
 
