@@ -24,13 +24,14 @@ public final class Main {
                 rawArgs.length > 1 && rawArgs[1].equals("--config")
                         ? rawArgs
                         : CliCommands.expandAliases(rawArgs);
-        // A crashed node must restart quickly, so skip building the other commands.
+        // Skip building the other commands' parsers, which would delay the restart of a crashed
+        // node.
         if (args.length > 0 && args[0].equals("node")) {
             if (Runtime.getRuntime().availableProcessors() == 1) {
                 // API handlers can occupy one carrier thread, and the cluster log needs another.
                 System.setProperty("jdk.virtualThreadScheduler.parallelism", "2");
             }
-            // The node's supervisor passes exactly these arguments, so skip the parser too.
+            // The node's service always runs "node --config FILE", which needs no parser at all.
             if (args.length == 3 && args[1].equals("--config")) {
                 System.exit(NodeCommand.run(Path.of(args[2])));
             }
@@ -72,7 +73,6 @@ public final class Main {
                 && command.getClass().getAnnotation(Command.class).name().equals(args[0]);
     }
 
-    /** Adds the version for {@code --version} to a command and all its subcommands. */
     private static CommandLine withVersion(CommandLine commandLine) {
         commandLine
                 .getCommandSpec()

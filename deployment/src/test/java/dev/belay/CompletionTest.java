@@ -14,6 +14,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Tests Bash tab completion of VM, server and snapshot names against a fake CLI. */
 @Timeout(120)
 class CompletionTest {
+    /**
+     * The output includes an explanation line and a name with shell syntax, neither of which may be
+     * offered as a completion.
+     */
     private static final String FAKE_CLI =
             """
             #!/bin/sh

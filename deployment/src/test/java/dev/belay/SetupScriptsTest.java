@@ -16,7 +16,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests the setup scripts by running real {@code apt} against package archives in local
- * directories.
+ * directories. Shell helpers such as {@code suite} and {@code add_source} are defined in
+ * local-archives.sh.
  */
 class SetupScriptsTest {
     @TempDir private Path dir = Path.of("");

@@ -10,6 +10,11 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import org.junit.jupiter.api.Test;
 
+/**
+ * The client appends lines to a file in the guest, and records each append in a ledger. These tests
+ * compare the ledger with the file. {@code LineCounts} holds the numbers of acknowledged, lost and
+ * duplicated lines.
+ */
 class DiskWriteClientTest {
     private final Ledger ledger = new Ledger();
 
@@ -57,6 +62,10 @@ class DiskWriteClientTest {
         assertThat(ledger.compareWithFile(2, "")).isEqualTo(new LineCounts(3, 2, 1));
     }
 
+    /**
+     * Simulates one append per argument. The argument is the line number with which the guest
+     * acknowledges the append.
+     */
     private void acknowledge(long... lineNumbers) {
         for (long number : lineNumbers) {
             ledger.acknowledge(ledger.nextLine(), number);

@@ -9,6 +9,7 @@ import java.util.Collections;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/** Tests the report that compares a VM's performance with and without lockstep. */
 class LockstepCostReportTest {
     @Test
     void showsStandaloneAndLockstepResultsWithRatio() {

@@ -11,9 +11,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that stopped VMs cause no background work, by comparing a cluster of 10 simulated VMs with
- * one of 100. Only running VMs may have an entity (the actor that manages a VM). Work is measured
- * in allocated bytes, because timings depend on other load on the host.
+ * Checks that stopped VMs cause no background work, by growing a cluster from 10 to 100 simulated
+ * VMs. A stopped VM must not have an entity (the actor that coordinates a VM). Work is measured in
+ * allocated bytes, because timings depend on other load on the host.
  */
 @Tag("tools")
 class ScaleTest {
@@ -55,7 +55,8 @@ class ScaleTest {
             cluster.startNode(SimulatedCluster.WITNESS);
 
             cluster.awaitReady();
-            // Entities are briefly absent while they are rebalanced to the restarted node.
+            // Retry, because entities are briefly absent while they are rebalanced to the restarted
+            // node.
             await().atMost(TIMEOUT)
                     .untilAsserted(
                             () -> assertThat(cluster.vmsWithEntity()).isEqualTo(runningVms));

@@ -41,6 +41,7 @@ class WorkloadReportTest {
                 .doesNotContain("400 : 100");
     }
 
+    /** The JSON field "bar" holds the target value. */
     @Test
     void reportsMissedTargetsInTableAndJson() {
         var pause = Metric.of("pause", "ms", List.of(49.0), 20);

@@ -36,8 +36,8 @@ class ChaosTest {
             DeepMode.select(Duration.ofMinutes(2), Duration.ofMinutes(30));
 
     /**
-     * Keeps the default lease duration, because most faults would end before a longer lease
-     * expires.
+     * Uses the default lease duration. With a longer lease, most faults would end before the lease
+     * expired.
      */
     private static final LabCluster.Layout LAYOUT =
             new LabCluster.Layout(
@@ -84,9 +84,9 @@ class ChaosTest {
     }
 
     /**
-     * The fence agent falsely confirms a power-off, so the VM runs twice until the original
-     * server's lease expires. That lease outlasts the test, which gives the second guest time to
-     * boot.
+     * The fence agent falsely confirms a power-off. The cluster starts the VM on another server,
+     * while the first instance runs on until its lease expires. The lease is long enough for the
+     * second instance to boot before that.
      */
     @Test
     void detectsVmThatRunsTwice(@TempDir Path directory) throws IOException {
@@ -125,6 +125,10 @@ class ChaosTest {
         }
     }
 
+    /**
+     * Starts a client that polls the guest's boot ID, from the given server or from outside the
+     * cluster.
+     */
     private static RecordingClient startBootIdClient(
             HistoryRecorder recorder, Guest guest, String location, Lab lab) {
         return new RecordingClient(

@@ -12,8 +12,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A directory stands in for the container. It exists only while the container is running, and the
- * fake shell writes each script into it.
+ * Tests the undo actions that {@code inject} returns. A directory simulates the container, and
+ * exists only while the container is running. The fake shell writes each script into that
+ * directory.
  */
 class ContainerFaultsTest {
     @TempDir

@@ -20,7 +20,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** Verifies that a chaos run on a user's cluster disrupts only the listed VMs and servers. */
+/**
+ * Verifies that a chaos run on a user's cluster disrupts only the listed VMs and servers. The
+ * remote shell is the program {@code false}, so every remote command fails.
+ */
 class ExistingClusterTest {
     private static final Map<String, String> RESPONSES =
             Map.of(
@@ -118,8 +121,8 @@ class ExistingClusterTest {
     }
 
     /**
-     * A failed injection may still have taken effect, so no other server is disrupted until that
-     * fault is undone.
+     * An injection that reports an error may still have taken effect. The chaos run must undo even
+     * a failed injection before it disrupts another server.
      */
     @Test
     void disruptsOneServerAtATime() {

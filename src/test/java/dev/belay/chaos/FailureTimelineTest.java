@@ -24,6 +24,10 @@ class FailureTimelineTest {
                 .format(LocalDateTime.ofInstant(START.plusMillis(millis), ZoneId.systemDefault()));
     }
 
+    /**
+     * Each history line starts with its time in nanoseconds. Alpha's clock is ahead from the
+     * fault's "begin" line until its "off" line.
+     */
     @Test
     void sortsEntriesAndCorrectsShiftedClocks() throws IOException {
         Files.writeString(

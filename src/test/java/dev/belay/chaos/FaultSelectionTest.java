@@ -26,6 +26,7 @@ class FaultSelectionTest {
                 .containsExactly(FaultKind.POWER_LOSS, FaultKind.CPU_LOAD);
     }
 
+    /** The error lists the valid labels. The label of a partition is "cut". */
     @Test
     void rejectsListWithUnknownFault() {
         assertThatThrownBy(() -> select("power", "laod"))

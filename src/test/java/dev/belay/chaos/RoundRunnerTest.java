@@ -15,6 +15,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests the recovery at the end of a round, which is one batch of faults in a chaos run. */
 class RoundRunnerTest {
     private static final List<String> VMS = List.of("web");
 
@@ -32,8 +33,8 @@ class RoundRunnerTest {
     }
 
     /**
-     * Simulates a server that is fenced (powered off) just after the first {@code startAll()} call.
-     * It recovers only after the second call.
+     * Simulates a server that is fenced (powered off) just after the first call to {@link
+     * #powerOnAllNodes}. It recovers only after the second call.
      */
     private static final class LateFencingCluster implements TargetCluster {
         private final AtomicInteger powerOnCalls = new AtomicInteger();

@@ -12,7 +12,10 @@ import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.provider.Arguments;
 
-/** A random walk that violates an invariant because a safety rule is disabled. */
+/**
+ * Shows that a safety rule is necessary: with the rule disabled, a random walk through the
+ * simulated cluster's states violates an invariant.
+ */
 record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
 
     static Stream<Arguments> ruleAndSeedArguments(Map<Rule, Long> seeds) {
@@ -46,8 +49,11 @@ record DisabledRuleRun(WorldConfig config, RandomWalk.Violation violation) {
     }
 
     /**
-     * Returns this protection level's rules for which neither a seed nor a scenario shows a
-     * violation. Scenarios that disable several rules are ignored.
+     * Returns the rules of this protection level that have no counterexample. A counterexample is a
+     * random walk or a scenario that violates an invariant while the rule is disabled.
+     *
+     * <p>A scenario disables a rule with an "off" step, and logs a violation as "BROKEN". Scenarios
+     * that disable several rules are ignored.
      */
     static Set<Rule> rulesWithoutCounterexample(ProtectionLevel level, Set<Rule> coveredBySeed)
             throws IOException {

@@ -7,6 +7,7 @@ import java.io.StringWriter;
 import org.junit.jupiter.api.Test;
 import picocli.CommandLine;
 
+/** Tests the command line of the model checker. Disabling a safety rule must break an invariant. */
 class ExploreCommandTest {
     private record Result(int status, String out) {}
 

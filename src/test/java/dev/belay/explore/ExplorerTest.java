@@ -36,7 +36,7 @@ class ExplorerTest {
         assertThat(result.complete()).isTrue();
     }
 
-    /** The allowed state transitions, shared with the decision tests. */
+    /** The decision tests use this file too. */
     private static final Path ALLOWED_TRANSITIONS_FILE =
             Path.of("../../actors/src/test/resources/dev/belay/decision/transitions.txt");
 
@@ -56,8 +56,8 @@ class ExplorerTest {
     }
 
     /**
-     * The operator changes lease durations and disables automatic failover. In half of the runs, it
-     * also evacuates servers.
+     * The operator changes lease durations and disables automatic failover. In half of the walks,
+     * the operator also evacuates servers.
      */
     @Test
     void randomWalksKeepInvariantsDuringOperatorActions() {
@@ -101,7 +101,10 @@ class ExplorerTest {
                 .isEqualTo(Verb.POWER_OFF);
     }
 
-    /** For each rule, a seed that causes a violation when the rule is disabled. */
+    /**
+     * For each safety rule, a seed that causes a violation when the rule is disabled. {@link Rule}
+     * describes the rules.
+     */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.UNIQUE_SEQUENCE_NUMBERS, 142L),
@@ -150,8 +153,9 @@ class ExplorerTest {
                         // Without the watchdog, the packet filter still blocks the guest's output
                         // when the lease expires.
                         Rule.WATCHDOG,
-                        // A server terminates all its VMs before it gets a new incarnation
-                        // (generation number), so no old watchdog is left.
+                        // No watchdog outlives its server's incarnation (generation number),
+                        // because the server terminates all its VMs before it gets a new
+                        // incarnation.
                         Rule.WATCHDOG_PER_INCARNATION);
     }
 }

@@ -8,9 +8,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * Runs the model checker with fixed seeds and depths while servers are evacuated for maintenance.
- */
+/** Model-checks the evacuation of servers for maintenance, with fixed seeds and search depths. */
 class MigrationExplorerTest {
     private static final int WALK_STEPS = 1000;
 
@@ -58,7 +56,7 @@ class MigrationExplorerTest {
                 });
     }
 
-    /** Each seed is known to cause a violation when its rule is disabled. */
+    /** Each seed is known to cause a violation when its safety rule is disabled. */
     @ParameterizedTest
     @CsvSource({
         "SINGLE_WINNER, false, 11",

@@ -17,7 +17,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Runs the model checker with fixed seeds and depths for VMs that have mirrored disks but no
- * lockstep. See {@link Rule} and {@link InitialState} for their constants.
+ * lockstep.
  */
 class MirrorExplorerTest {
     private static final int WALK_STEPS = 1000;
@@ -77,7 +77,9 @@ class MirrorExplorerTest {
                         "GoingSolo -SoloReached-> Running");
     }
 
-    /** For each rule, a seed that causes a violation when the rule is disabled. */
+    /**
+     * Maps each safety {@link Rule} to a seed that causes a violation when the rule is disabled.
+     */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS, 1L),

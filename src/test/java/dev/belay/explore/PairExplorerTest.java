@@ -17,8 +17,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Runs the model checker with fixed seeds and depths for lockstep VMs. See {@link Rule} and {@link
- * InitialState} for their constants.
+ * Runs the model checker for lockstep VMs, with fixed seeds and depths. A replica "goes solo" when
+ * it continues without its peer.
  */
 class PairExplorerTest {
     private static final int WALK_STEPS = 1000;
@@ -82,7 +82,10 @@ class PairExplorerTest {
                         "GoingSolo -ReplicaEnded-> Waiting");
     }
 
-    /** For each rule, a seed that causes a violation when the rule is disabled. */
+    /**
+     * For each safety rule, a seed that causes a violation when the rule is disabled. {@link Rule}
+     * describes each rule.
+     */
     private static final Map<Rule, Long> VIOLATING_SEEDS =
             Map.ofEntries(
                     Map.entry(Rule.PRIMARY_WAITS_AFTER_PEER_LOSS, 3L),
@@ -116,9 +119,9 @@ class PairExplorerTest {
                         DisabledRuleRun.rulesWithoutCounterexample(
                                 ProtectionLevel.SYSTEM, VIOLATING_SEEDS.keySet()))
                 .containsExactlyInAnyOrder(
-                        // This rule forbids a peer's heartbeat to resume a paused replica. It is
-                        // redundant, because a paused replica no longer exchanges lockstep
-                        // confirmations.
+                        // Under this rule, a paused replica must not resume just because its peer
+                        // confirms that lockstep is intact. The rule is redundant, because a paused
+                        // replica sends no such confirmations and gets none in return.
                         Rule.RESUME_REQUIRES_LEASE,
                         // This rule blocks the output of a replica that resumes after a pause. It
                         // is redundant, because the replica has already blocked its output on

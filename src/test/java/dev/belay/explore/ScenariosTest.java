@@ -12,8 +12,9 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Compares each scenario's output with its {@code expected.log}. A missing log is generated, and
- * must be reviewed before it is committed.
+ * Runs each scenario, a scripted sequence of failures in a simulated cluster, and compares the
+ * output with its {@code expected.log}. A missing log is generated, and must be reviewed before it
+ * is committed.
  */
 class ScenariosTest {
     private static final Path SCENARIOS_DIRECTORY = Path.of("scenarios");
@@ -42,6 +43,10 @@ class ScenariosTest {
         assertThat(Files.readString(scenario.resolve("README.md"))).startsWith("# ");
     }
 
+    /**
+     * In scenario files and logs, "leash" is the watchdog, "gate" is the packet filter, and a "law"
+     * is an invariant.
+     */
     @ParameterizedTest
     @ValueSource(strings = {"off leash\n", "off gate\n"})
     void eitherWatchdogOrPacketFilterPreventsViolation(String disablingLine) throws IOException {

@@ -12,10 +12,18 @@ import org.junit.jupiter.api.Test;
  * Tests each rule of {@link HistoryChecker} with a history that violates the rule and a similar
  * history that does not.
  *
- * <p>A history line has the form {@code MILLIS SOURCE EVENT name=value ...}. The events {@code
- * ask}, {@code got} and {@code lost} are a request, a reply and a lost connection. {@code begin}
- * and {@code off} inject and repair a fault, and {@code claim} is a VM status report. {@code file},
- * {@code line} and {@code whole} are the start, contents and end of a disk dump.
+ * <p>A history line has the form {@code MILLIS SOURCE EVENT name=value ...}. The events are:
+ * <ul>
+ * <li>{@code ask}, {@code got}, {@code lost}: a client sent a request, received a reply, or lost
+ * its connection.
+ * <li>{@code begin}, {@code off}: a fault was injected or repaired.
+ * <li>{@code claim}: the API reported a VM's status.
+ * <li>{@code file}, {@code whole}: a dump of a guest's disk started or ended.
+ * <li>{@code had}: the number of lines on the disk before the run.
+ * </ul>
+ *
+ * <p>In the guest, port 7 echoes, port 8 appends a line to the disk, and port 9 returns the boot
+ * ID.
  */
 class HistoryCheckerTest {
 
@@ -68,8 +76,8 @@ class HistoryCheckerTest {
         }
 
         /**
-         * The request was sent before the rebooted guest first replied, so the old guest may still
-         * answer it.
+         * The request was sent before the first reply of the rebooted guest, so the old guest is
+         * allowed to answer it.
          */
         @Test
         void allowsOldBootIdInReplyToEarlierRequest() {
@@ -320,6 +328,7 @@ class HistoryCheckerTest {
             assertNoViolation(historyWithLostConnection("RESTART", POWER_CUT));
         }
 
+        /** The fault "maintained" is maintenance mode, and "wire-loses" is packet loss. */
         @Test
         void everyLevelMustSurviveMinorFaults() {
             for (var kind : List.of("node-killed", "maintained", "wire-loses", "uplink-silent")) {
@@ -331,10 +340,6 @@ class HistoryCheckerTest {
             }
         }
 
-        /**
-         * CPU load and clock shifts do not count as a second failure, so the connection must still
-         * survive.
-         */
         @Test
         void cpuLoadAndClockShiftDoNotCountAsFailures() {
             assertViolation(
@@ -428,6 +433,7 @@ class HistoryCheckerTest {
         assertThat(report).anyMatch(line -> line.matches("restart +7.50 +7.50 +7.50"));
     }
 
+    /** Each row of the report has one count per level: restart, component and system. */
     @Test
     void countsFaultAtCurrentLevelOfEachAffectedVm() {
         var report =

@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Each test audits one writer with three acknowledged transactions. */
+/**
+ * Each test audits one database client whose transactions 1 to 3 were acknowledged. A consistent
+ * database contains each acknowledged transaction exactly once, and has the same total in every
+ * table.
+ */
 class TransactionAuditTest {
     private static final List<Long> EQUAL_TOTALS = List.of(7L, 7L, 7L, 7L);
 

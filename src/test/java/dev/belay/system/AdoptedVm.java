@@ -9,9 +9,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * A libvirt VM for tests of adoption, in which Belay takes control of an existing VM. The methods
- * perform an administrator's operations or inject faults, and verify the outcome. The VM is created
- * with {@code virt-install} on server "alpha".
+ * A libvirt VM for tests of adoption, in which Belay takes control of an existing VM. Most methods
+ * perform an administrative operation or inject a fault, and then verify the outcome. The VM is
+ * created with {@code virt-install} on server "alpha".
  */
 record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     static AdoptedVm install(ClusterDriver cluster, String name, Object directory, String options) {
@@ -118,8 +118,9 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
             }
         });
         awaitProtected();
-        // Once QEMU has refused a resume command, no later command may succeed. An earlier success
-        // is harmless. It can occur because the guest pauses briefly when disk mirroring stops.
+        // A resume command may succeed at first. This is harmless, because it only ends the brief
+        // pause that occurs when disk mirroring stops. Once QEMU has refused a resume command, it
+        // must refuse all later ones.
         assertThat(virshOutput)
                 .contains("already running")
                 .doesNotContainPattern("(?s)(not finalized|still in use).*resumed");
@@ -148,8 +149,8 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     }
 
     /**
-     * Deletes the VM from Belay, and redefines it in libvirt on alpha from the XML file that Belay
-     * saved.
+     * Deletes the VM from Belay, waits until Belay has removed its claim on the libvirt domain, and
+     * redefines the domain on alpha from the XML file that Belay saved.
      */
     void deleteAndRedefine() {
         var pathPrefix = "/var/lib/libvirt/belay/" + virsh("alpha", "domuuid");
@@ -164,8 +165,8 @@ record AdoptedVm(ClusterDriver cluster, String name, GuestClient guest) {
     }
 
     /**
-     * Returns control of the VM to libvirt on bravo, which never had the VM's original files, and
-     * boots it there.
+     * Releases the VM from Belay and boots it with libvirt on bravo. That server never had the VM's
+     * original files. The test guest serves a summary of its disk contents on port 8.
      */
     void releaseAndBootInLibvirt() {
         var diskSummaryBeforeRelease = guest.request(8, "?");

@@ -11,7 +11,7 @@ import java.util.Map;
  * network and one on the client network.
  */
 final class AlternateAddress implements AutoCloseable {
-    /** This value is below the range that is assigned to guests. */
+    /** Chosen below the guests' address range to avoid conflicts. */
     private static final String LAST_OCTET = "99";
 
     private final Lab lab;

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Backs up a lockstep VM (one that runs on two servers at once) while its guest writes to disk, and
- * restores the backup.
+ * Backs up a lockstep VM while its guest writes to disk, and restores the backup. The guest appends
+ * lines to a file, and each append returns the new line count.
  */
 @Tag("backup")
 class BackupTest {

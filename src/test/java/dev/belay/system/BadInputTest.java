@@ -55,7 +55,10 @@ class BadInputTest {
                 "garbage.qcow2");
     }
 
-    /** Uses a directory as the image, because root can read any regular file. */
+    /**
+     * A directory serves as the unreadable image. Removing a file's permissions would not work,
+     * because the nodes run as root.
+     */
     @Test
     void rejectsUnreadableImage() throws IOException {
         var directory =

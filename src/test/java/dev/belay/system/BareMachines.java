@@ -10,9 +10,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Three simulated machines on which Belay is not yet set up. Tests run the commands from the
- * installation guide on them, so Belay uses its default configuration. See {@code
- * resources/machines.sh}.
+ * Three simulated machines on which Belay is not yet set up. Tests follow the installation guide to
+ * set it up with the default configuration. See {@code resources/machines.sh}.
  */
 final class BareMachines implements AutoCloseable {
     static final List<String> NAMES = List.of("alpha", "bravo", "witness");
@@ -21,6 +20,7 @@ final class BareMachines implements AutoCloseable {
 
     private final Path directory;
     private final Map<String, String> environment;
+    /** The machines run until this process's standard input is closed. */
     private final Process hostProcess;
 
     /**

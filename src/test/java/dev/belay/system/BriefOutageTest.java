@@ -14,15 +14,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Checks that VMs survive brief outages without rebooting. A server that cannot renew its lease
- * (its permission to run VMs) pauses its VMs until it can. {@link DampingSystemTest} covers a
- * server that fails repeatedly.
+ * Checks that VMs survive brief outages without rebooting. A server pauses its VMs while it cannot
+ * renew its lease. {@link DampingSystemTest} covers a server that fails repeatedly.
  */
 @Tag("failover")
 class BriefOutageTest {
     /**
-     * The long timeout lets a node process restart on a busy machine before its server counts as
-     * failed.
+     * The long timeout gives a node process enough time to restart on a busy machine without being
+     * declared failed.
      */
     @RegisterExtension
     static final LabExtension LAB =
@@ -59,6 +58,7 @@ class BriefOutageTest {
         cluster.awaitSingleQemu("ephemeral");
     }
 
+    /** An unchanged incarnation number shows that the server was never declared failed. */
     @Test
     void twoSecondLinkOutageCausesNoFailover() {
         var server = cluster.serverOf("mirrored");
@@ -81,8 +81,8 @@ class BriefOutageTest {
     }
 
     /**
-     * The nodes without VMs restart during the outage, and may form a new cluster that excludes the
-     * server with the VMs.
+     * All VMs run on one server. The other nodes restart during the outage, and may form a new
+     * Pekko cluster without that server.
      */
     @Test
     void colocatedVmsPauseDuringSwitchOutage() {
@@ -151,7 +151,6 @@ class BriefOutageTest {
                 .until(() -> cluster.node(server).path("state").asText().equals("up"));
     }
 
-    /** Returns the VM's server and failover count. */
     private static List<String> serverAndFailoverCount(String vm) {
         var vmJson = cluster.vm(vm);
         return List.of(vmJson.path("primary").asText(), vmJson.path("failovers").asText());

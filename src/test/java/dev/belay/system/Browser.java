@@ -25,8 +25,8 @@ import java.util.stream.Stream;
 import org.awaitility.core.ConditionFactory;
 
 /**
- * Drives Chromium the way a user would. This class sends WebDriver requests (JSON over HTTP)
- * directly, so that building Belay does not require a library for these few requests.
+ * Drives Chromium the way a user would. This class sends its few WebDriver requests (JSON over
+ * HTTP) directly, which avoids a dependency on a WebDriver library.
  */
 final class Browser implements AutoCloseable {
     /** WebDriver represents non-printing keys by these code points. */
@@ -39,7 +39,7 @@ final class Browser implements AutoCloseable {
     static final int DESKTOP_WIDTH = 1280;
     private static final int PHONE_WIDTH = 375;
 
-    /** Several of these flags keep Chromium from contacting its vendor's hosts. */
+    /** Several of these flags keep Chromium from contacting Google's servers. */
     private static final List<String> CHROMIUM_FLAGS =
             List.of(
                     "--headless",
@@ -123,8 +123,8 @@ final class Browser implements AutoCloseable {
     }
 
     /**
-     * Loads a page, and retries until its scripts have rendered content. Chromium aborts all
-     * requests whenever a concurrent test adds an IP address to this machine.
+     * Loads a page, and retries until its scripts have rendered content. Retries are needed because
+     * Chromium aborts all requests whenever a concurrent test adds an IP address to this machine.
      */
     void open(URI url) {
         poll().until(() -> {
@@ -165,7 +165,7 @@ final class Browser implements AutoCloseable {
         poll().untilAsserted(() -> post(findElementUrl("xpath", xpath) + "/click", Map.of()));
     }
 
-    /** Replaces the content of the named field by typing. */
+    /** Types the text into the named field, replacing its content. */
     void fill(String name, String text) {
         var fieldUrl =
                 poll().until(

@@ -25,8 +25,8 @@ class ClockJumpTest {
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
     /**
-     * Disarming disables automatic failover for a period. The test restarts every node process in
-     * turn, so that the cluster cannot time the period with an in-memory timer.
+     * Disarming suspends automatic failover for a given duration. The test restarts every node
+     * process in turn, so that the cluster cannot rely on an in-memory timer.
      */
     @Test
     void disarmingLastsRequestedDurationDespiteClockSkew() {
@@ -120,9 +120,8 @@ class ClockJumpTest {
     }
 
     /**
-     * In lockstep, QEMU periodically copies the VM's state to a second server. It schedules these
-     * checkpoints by the wall clock, so a backward jump could postpone the next checkpoint by an
-     * hour.
+     * QEMU schedules lockstep checkpoints by the wall clock, so a backward jump could postpone the
+     * next checkpoint by an hour.
      */
     @Test
     void lockstepVmStaysReachableWhenClockJumpsBack() {

@@ -46,8 +46,7 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Enables this build's new features immediately. By default, the cluster first waits for a
-     * while.
+     * Finalizes a Belay update, which enables this build's new features without the default delay.
      */
     void finishUpdate() {
         assertThat(RawApi.call(lab, "POST", "/api/v1/cluster/version/finish", "").status())
@@ -58,7 +57,6 @@ record ClusterDriver(Lab lab) {
         return lab.get("/api/v1/servers/" + nodeName).orElseThrow();
     }
 
-    /** Returns the process ID of the node's JVM, which must be running. */
     long nodePid(String node) {
         return lab.status().nodes().stream()
                 .filter(status -> status.name().equals(node))
@@ -69,9 +67,9 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Waits until the cluster predicts that a failure of {@code server} would have the given
-     * outcome for the VM. The prediction may lag, because a server that has just rejoined is not
-     * immediately eligible as a failover target.
+     * Waits until the cluster forecasts that a failure of {@code server} would have the given
+     * outcome for the VM. The API calls these forecasts "fates". The wait is needed because a
+     * server that has just rejoined is not immediately eligible as a failover target.
      */
     JsonNode awaitFailoverForecast(String server, String vm, String outcome) {
         return await().atMost(TIMEOUT)
@@ -96,8 +94,9 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Repairs the server's failed components and, if there were any, restarts its node process. A
-     * new process trusts a healthy disk immediately, whereas the old process would wait 30 seconds.
+     * Repairs the server's failed components and, if there were any, restarts its node process. The
+     * restart saves time: a new process trusts a healthy disk immediately, whereas the old process
+     * would wait 30 seconds.
      */
     void repair(String server) {
         if (!lab.repair(server, ComponentFault.Component.values()).isEmpty()) {
@@ -150,8 +149,8 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Waits until the VM runs with an epoch greater than {@code previousEpoch} and its guest responds. Each
-     * start of a VM increases its epoch.
+     * Waits until the VM runs with a newer epoch and its guest responds. Each start of a VM
+     * increases its epoch.
      */
     void awaitNewerEpoch(String vmName, long previousEpoch, GuestClient guest) {
         await().atMost(TIMEOUT)
@@ -193,8 +192,8 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Deletes the VM and waits for its removal. Polling errors are ignored, because a fenced node
-     * may restart meanwhile.
+     * Deletes the VM and waits for its removal. Polling errors are ignored, because the polled node
+     * may be restarting after it was fenced.
      */
     void deleteVm(String vmName) {
         lab.delete("/api/v1/vms/" + vmName + "?force=true");
@@ -204,9 +203,9 @@ record ClusterDriver(Lab lab) {
     }
 
     /**
-     * Asserts that the process table, rather than Belay's API, shows exactly one running QEMU for
-     * the VM. A partitioned server may still have a paused QEMU until it is notified that it was
-     * fenced.
+     * Asserts that the process table shows exactly one running QEMU for the VM. Paused QEMUs are
+     * ignored, because a partitioned server keeps its paused QEMU until the fencing decision
+     * reaches it.
      */
     void assertSingleQemu(String vmName) {
         assertThat(lab.unpausedQemus(vmName)).as("running QEMUs of %s", vmName).hasSize(1);

@@ -14,7 +14,8 @@ import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Injects disk faults under a VM at protection level COMPONENT. At this level, the VM's disk is
- * mirrored to a second server, and the failure of one disk must not affect clients.
+ * mirrored to a second server (the "secondary" in the API), and the failure of one disk must not
+ * affect clients.
  */
 @Tag("disks")
 class ComponentFailureTest {
@@ -87,8 +88,8 @@ class ComponentFailureTest {
     }
 
     /**
-     * This test does not wait for mirroring to stop, because a full disk fails only those writes
-     * that allocate space.
+     * This test does not wait for the mirror to be dropped. The mirror may keep working, because a
+     * full disk fails only those writes that allocate space.
      */
     @Test
     void survivesMirrorRunningOutOfSpace() {

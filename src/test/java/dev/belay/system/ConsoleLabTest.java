@@ -20,8 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests the web console in a real browser against a real cluster. Screenshots of each page are kept
- * in {@code target/pictures} for manual review. The browser connects to the witness, a node that
- * runs no VMs.
+ * in {@code target/pictures} for manual review.
  */
 @Tag("console")
 class ConsoleLabTest {
@@ -116,7 +115,7 @@ class ConsoleLabTest {
         browser.evaluate("document.exitFullscreen()");
         long litPixels = browser.evaluate(LIT_PIXEL_COUNT).asLong();
         browser.submitDialogAndAwaitClose("Ctrl-Alt-Del");
-        // The firmware reboots, which clears the screen.
+        // The guest reboots, which clears the screen.
         browser.awaitTrue(LIT_PIXEL_COUNT + " < " + (litPixels - 500));
         browser.saveScreenshots("screen");
 
@@ -193,7 +192,9 @@ class ConsoleLabTest {
     }
 
     /**
-     * This also covers a software update, which is a node restart from the page's point of view.
+     * This also covers a software update, which the page cannot distinguish from a node restart.
+     * The {@code .old} element is the warning that the page's data is outdated, and {@code .new} is
+     * the form for a new VM.
      */
     @Test
     void pageSurvivesNodeRestartAndLinksToAnotherNode() throws IOException {
@@ -217,8 +218,8 @@ class ConsoleLabTest {
     }
 
     /**
-     * A newly started node may reject a request. The page must retry by itself, because it
-     * otherwise refreshes only when the cluster changes, which may take hours.
+     * A newly started node may reject a request, and the page must then retry. Without a retry, the
+     * page would stay outdated until the next change in the cluster, possibly for hours.
      */
     @Test
     void retriesFailedRequestEvenIfClusterDoesNotChange() {
@@ -259,7 +260,7 @@ class ConsoleLabTest {
                         .redirectOutput(output.toFile())
                         .start();
         try (var keys = terminal.outputWriter()) {
-            // The firmware discards input while it boots.
+            // Retype until the echo appears, because the firmware discards input while it boots.
             await().atMost(ClusterDriver.TIMEOUT)
                     .pollInterval(Duration.ofSeconds(1))
                     .untilAsserted(() -> {
@@ -300,7 +301,7 @@ class ConsoleLabTest {
     private void typeIntoScreen(String text) {
         browser.awaitTrue("document.querySelector('vm-screen')?.dataset.state === 'connected'");
         browser.activateByKeyboard("Capture keyboard");
-        // The firmware discards input while it boots.
+        // Retype until the echo appears, because the firmware discards input while it boots.
         await().atMost(ClusterDriver.TIMEOUT)
                 .pollInterval(Duration.ofSeconds(1))
                 .untilAsserted(() -> {
@@ -318,8 +319,8 @@ class ConsoleLabTest {
 
     /**
      * Writes the disk image of a tiny guest. The guest reads its keyboard and serial port, and
-     * echoes the input to the serial port and the screen. It converts the input to uppercase, which
-     * proves that the echo comes from the guest.
+     * echoes the input to the serial port and the screen. The echo is in uppercase, so that it
+     * cannot be mistaken for a terminal's local echo.
      */
     private Path writeEchoGuestImage() throws IOException {
         var program =

@@ -18,7 +18,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Performs everyday administration tasks entirely in the web console. */
+/**
+ * Performs everyday administration tasks entirely in the web console. {@link
+ * Browser#submitDialogAndAwaitClose} takes the label of the button that opens a dialog, followed by
+ * pairs of field name and value.
+ */
 @Tag("console")
 class ConsoleWorkflowsTest {
     /**
@@ -32,6 +36,7 @@ class ConsoleWorkflowsTest {
                 .filter((red, i, all) => i % 4 === 0 && red > 150 && all[i + 1] < 50 && all[i + 2] < 50).length > 1000)
             """;
 
+    /** The short cool-down lets a server that has failed host VMs again soon after it returns. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension("day", options -> options.withSettings("belay.calm.cool-down = 1s"));

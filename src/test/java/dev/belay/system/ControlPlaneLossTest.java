@@ -25,18 +25,12 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 class ControlPlaneLossTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
-    /**
-     * Long enough to cause a failover if a server could not renew its lease (its permission to run
-     * VMs).
-     */
+    /** Long enough to cause a failover if a server could not renew its lease. */
     private static final Duration LINK_OUTAGE = Duration.ofSeconds(6);
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
-    /**
-     * The witness runs no VMs. It votes, and it is the coordinator: the node that hosts the
-     * decision logic of every VM.
-     */
+    /** The witness is the coordinator, which hosts the supervisor of every VM. */
     @Test
     void vmKeepsRunningWhenCoordinatingWitnessFails() {
         var guest = cluster.createVm("web", TestVm.Disk.EPHEMERAL);
@@ -48,7 +42,7 @@ class ControlPlaneLossTest {
         assertThat(guest.bootId()).isEqualTo(bootId);
         assertThat(cluster.epoch("web")).isEqualTo(epoch);
 
-        // The new coordinator must still react when QEMU exits.
+        // Check that the new coordinator restarts the VM when QEMU exits.
         ProcessHandle.of(cluster.lab().qemus("web").getFirst().pid())
                 .orElseThrow()
                 .destroyForcibly();
@@ -110,8 +104,8 @@ class ControlPlaneLossTest {
     }
 
     /**
-     * Restarts the witness until a server is the journal leader. On a busy machine, the witness may
-     * regain leadership as soon as it rejoins.
+     * Restarts the witness until a server is the journal leader. One restart may not be enough: on
+     * a busy machine, the witness can regain leadership as soon as it rejoins.
      */
     private void electServerAsLeader() {
         await().atMost(ClusterDriver.TIMEOUT.multipliedBy(3))
@@ -148,8 +142,8 @@ class ControlPlaneLossTest {
     }
 
     /**
-     * Simulates a shutdown triggered by a UPS. The last guest would be killed if the other voters
-     * exited before it stopped.
+     * Simulates a shutdown triggered by a UPS. If the other voters exited before the last guest had
+     * stopped, that guest's server would lose its lease and kill the guest.
      */
     @Test
     void simultaneousShutdownKeepsQuorumUntilLastGuestStops() {
@@ -176,8 +170,8 @@ class ControlPlaneLossTest {
     }
 
     /**
-     * Counts the server's graceful shutdowns. A shutdown is graceful if the journal recorded that
-     * all of the server's VMs had stopped before the node exited.
+     * Counts the shutdowns in which the node exited only after the journal had recorded all of its
+     * VMs as stopped.
      */
     private long gracefulShutdownCount(String server) {
         try (var lines = Files.lines(cluster.lab().logFile(server))) {
@@ -209,7 +203,6 @@ class ControlPlaneLossTest {
                 .formatted(name);
     }
 
-    /** Returns the specification of a VM that may run only on {@code server}. */
     static String minimalVmSpecPinnedTo(String name, String server) {
         return minimalVmSpec(name)
                 .replace("\"cpus\"", "\"placement\": {\"only\": [\"" + server + "\"]}, \"cpus\"");

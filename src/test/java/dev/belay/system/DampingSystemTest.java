@@ -16,8 +16,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests damping, which limits Belay's automatic actions. It covers disarming (temporarily disabling
- * failover), the quarantine of servers that fail repeatedly, and maintenance mode.
+ * Tests the limits on Belay's automatic actions: disarming (temporarily disabling failover), the
+ * quarantine of servers that fail repeatedly, and maintenance mode.
  */
 @Tag("failover")
 class DampingSystemTest {

@@ -9,6 +9,7 @@ import org.junit.jupiter.api.Test;
 
 /** Checks the Grafana dashboard that ships with Belay. */
 class DashboardTest {
+    /** A query that uses {@code vector()} would return a value even when no data exists. */
     @Test
     void noTileIsGreenWithoutData() throws IOException {
         var panels =

@@ -11,11 +11,15 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Runs a Debian VM that uses GRUB, UEFI, SATA and an e1000e NIC. The test takes the VM through
- * every protection level, and backs it up while the guest writes to disk.
+ * every protection level, and backs it up while the guest writes to disk. The guest appends one
+ * line to /data/log for each request on port 8.
  */
 @Tag("guests")
 class DebianServerTest {
-    /** Nothing writes to these files while the guest runs. */
+    /**
+     * Nothing writes to these files while the guest runs, so a restored VM must have the same
+     * checksum.
+     */
     private static final String OS_CHECKSUM_COMMAND =
             "find /boot /usr/sbin -type f | sort | xargs cat | md5sum";
 

@@ -68,6 +68,7 @@ record DebianTestVm(Lab lab, String name, String address) {
                 .collect(Collectors.joining(":", "52:54:", ""));
     }
 
+    /** Returns a file that the image build produced, such as the disk or the SSH key. */
     static Path artifactPath(String name) {
         return Path.of(
                 Objects.requireNonNull(
@@ -133,7 +134,7 @@ record DebianTestVm(Lab lab, String name, String address) {
         }
     }
 
-    /** Schedules backups, and returns the first backup once it is complete. */
+    /** Backs up the VM by setting a temporary backup schedule, and returns the completed backup. */
     JsonNode backUp(Path directory) {
         var planPath = "/api/v1/vms/" + name + "/backup/plan";
         var planResponse =

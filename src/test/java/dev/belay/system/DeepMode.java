@@ -4,10 +4,6 @@ package dev.belay.system;
 public final class DeepMode {
     private DeepMode() {}
 
-    /**
-     * Returns {@code deepValue} if the tests run with {@code --deep}, and {@code defaultValue}
-     * otherwise.
-     */
     public static <T> T select(T defaultValue, T deepValue) {
         return Boolean.getBoolean("belay.deep") ? deepValue : defaultValue;
     }

@@ -33,8 +33,9 @@ final class Eavesdropper {
     }
 
     /**
-     * Starts counting encrypted and plaintext packets between nodes. ICMP is not counted, because a
-     * booting node sends "port unreachable" in plaintext until its encrypted tunnel is up.
+     * Starts counting encrypted and plaintext packets between nodes, in an nftables table named
+     * "ear". ICMP is not counted, because a booting node sends "port unreachable" in plaintext
+     * until its encrypted tunnel is up.
      */
     void startCounting() throws IOException {
         loadRules(
@@ -70,9 +71,6 @@ final class Eavesdropper {
                 .orElseThrow(() -> new AssertionError("no such counter in " + rules));
     }
 
-    /**
-     * Returns whether a node's port accepts a connection from an outsider on the cluster network.
-     */
     boolean canConnect(String node, int port) {
         return runInSwitchNamespace(
                         "timeout",

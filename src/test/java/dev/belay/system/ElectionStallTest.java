@@ -10,12 +10,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that a Raft election finishes before a server's lease (its permission to run VMs) expires
- * (safety.md 12). A stall is the time for which the Raft log is unavailable after its leader fails.
+ * When the Raft leader fails, the log stalls until a new leader is elected. This test checks that
+ * the stall ends before a server's lease expires. Otherwise the server would pause its VMs
+ * (safety.md 12).
  *
  * <p>Belay guarantees this time limit only with default timeouts and on a host whose disk and CPUs
- * are responsive. The test therefore also measures the host's responsiveness, and must run alone on
- * the machine.
+ * are responsive. The test measures whether the host is responsive. Run the test alone, so that
+ * other work does not slow the host down.
  */
 @Tag("journal")
 class ElectionStallTest {

@@ -15,8 +15,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the CLI commands on a mirrored VM that uses the fast path. On the fast path, QEMU writes to
- * its disks directly instead of through a storage daemon.
+ * Tests the CLI commands on a mirrored VM that uses the fast path: QEMU writes to its disks
+ * directly instead of through a storage daemon. Each server keeps its disk copies in a directory
+ * named "legs".
  */
 @Tag("disks")
 class FastPathTest {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /**
  * Tests failover with working and faulty fence agents. A fence agent powers off an unresponsive
  * server so that its VMs can safely start elsewhere. Without an agent, the cluster waits until the
- * server's lease (its permission to run VMs) expires.
+ * server's lease expires.
  */
 @Tag("failover")
 class FenceAgentTest {
@@ -29,7 +29,7 @@ class FenceAgentTest {
             var originalServer = cluster.serverOf(VM);
             var epoch = cluster.epoch(VM);
             try (var historyChecker = VmHistoryChecker.start(lab, VM, guest, TestVm.Disk.SHARED)) {
-                // The server is still up and running the VM when the agent is invoked.
+                // Cut only the network, so that the VM is running when the agent is invoked.
                 lab.cutNetwork(originalServer, Lab.Direction.BOTH);
                 cluster.awaitNewerEpoch(VM, epoch, guest);
 
@@ -84,7 +84,8 @@ class FenceAgentTest {
                     .anyMatch(step ->
                             step.contains("fencing of " + originalServer)
                                     && step.contains("powered the server off"));
-            // The server is still powered on. Its watchdog pauses the old instance.
+            // The server is still on, but its watchdog pauses the old instance once the lease
+            // expires.
             assertThat(lab.processIds(originalServer)).isNotEmpty();
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->

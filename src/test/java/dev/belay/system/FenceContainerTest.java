@@ -13,6 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests how a failed node's container is powered off (fenced). The fence agent sends an
  * authenticated request to the power service, which kills the container. A fake {@code socat}
  * replaces both the network and Docker.
+ *
+ * <p>The shell command {@code power answer} runs the power service. The variable {@code PEER}
+ * overrides the remote end of the agent's connection. The command {@code agent status} exits with 2
+ * if the container is off.
  */
 class FenceContainerTest {
     private static final String SECRET = "fencing-secret-0123456789";
@@ -96,8 +100,8 @@ class FenceContainerTest {
     }
 
     /**
-     * Runs a command and returns its output and exit code. Piping through {@code cat} also waits
-     * for the power service, which outlives the agent.
+     * Runs a shell command and returns its output and exit code. The pipe through {@code cat} makes
+     * the shell wait for the power service, which outlives the agent.
      */
     private String run(String command) throws IOException {
         return Script.run(

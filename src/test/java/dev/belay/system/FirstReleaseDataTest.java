@@ -5,7 +5,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the upgrade from the first release (data format 1). */
+/** Tests the upgrade from the recorded data of the first release (data format 1). */
 @Tag("update")
 class FirstReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("126c844");

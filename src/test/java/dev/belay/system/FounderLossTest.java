@@ -43,6 +43,10 @@ class FounderLossTest {
         new ClusterDriver(lab).assertSingleQemu("web");
     }
 
+    /**
+     * Returns the only node that has joined the new cluster. The log calls that cluster generation
+     * 2, because it is the second to be formed.
+     */
     private static Optional<String> findFounder() {
         return LAB.lab().nodes().stream()
                 .filter(node ->

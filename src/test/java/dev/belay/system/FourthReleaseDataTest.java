@@ -18,8 +18,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the upgrade from release 0.3.0 (data format 4). The recorded data includes incremental
- * backups, snapshots and a TPM.
+ * Tests the upgrade from release 0.3.0 (data format 4) by starting this build on cluster data
+ * recorded with that release. The data includes incremental backups, snapshots and a TPM.
  */
 @Tag("update")
 @Tag("smoke")
@@ -70,8 +70,8 @@ class FourthReleaseDataTest extends ReleaseUpgradeTestBase {
         assertEventually(() ->
                 assertContainsJson(
                         get("/api/v1/vms/web/backups"), RECORDING.json("backups-web.json")));
-        // The recording also lists alpha, which could read bravo's disk at the time. In this test
-        // it cannot.
+        // The recording lists the backup of VM "twin" on both servers, because alpha could read
+        // bravo's disk when the recording was made. In this test, only bravo can read that backup.
         var expectedBackups = RECORDING.json("backups-twin.json");
         ((ObjectNode) expectedBackups.path(0)).putArray("servers").add("bravo");
         assertEventually(() -> assertContainsJson(get("/api/v1/vms/twin/backups"), expectedBackups));

@@ -23,8 +23,8 @@ class FrozenBackupTest {
     private static final String VM_NAME = "frozen";
 
     /**
-     * The offset of {@code s_feature_incompat} in the ext4 superblock. A flag in this field shows
-     * whether the file system's journal needs recovery.
+     * The offset of {@code s_feature_incompat} in the ext4 superblock. Its needs-recovery flag is
+     * set while the file system is mounted, and cleared by a freeze.
      */
     private static final int INCOMPAT_FEATURES_OFFSET = 1024 + 96;
 

@@ -58,6 +58,11 @@ record GuestClient(String address, int timeoutMillis) {
         withShortTimeout().request(9, "!panic");
     }
 
+    /**
+     * Sends a line and returns the reply, or empty if the guest does not respond. On port 9, the
+     * guest first sends its boot ID. That ID is the result if {@code line} is empty, and is
+     * discarded otherwise.
+     */
     Optional<String> request(int port, String line) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, port), timeoutMillis);
@@ -79,7 +84,8 @@ record GuestClient(String address, int timeoutMillis) {
     }
 
     /**
-     * Runs a shell command in the guest, which must have been booted with {@code belay.shell=10}.
+     * Runs a shell command in the guest. The guest must have been booted with {@code
+     * belay.shell=10}, which opens a shell on port 10.
      */
     String runShell(String command) throws IOException {
         try (var socket = new Socket(address, 10)) {

@@ -19,7 +19,8 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
             "00000009" + "40000009" + "0000" + "00" + "0000";
 
     /**
-     * Seals a new secret with TPM2_CreatePrimary, and makes it persistent with TPM2_EvictControl.
+     * Seals a new secret with TPM2_CreatePrimary (0x131), makes it persistent with
+     * TPM2_EvictControl (0x120), and frees the transient object with TPM2_FlushContext (0x165).
      */
     void sealNewSecret() throws IOException {
         var secret = UUID.randomUUID().toString();
@@ -51,6 +52,7 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
         send("8001", "00000165" + objectHandle);
     }
 
+    /** Reads each secret back with TPM2_Unseal (0x15e). */
     void assertSecretsReadable() throws IOException {
         for (int i = 0; i < secrets.size(); i++) {
             assertThat(
@@ -77,7 +79,10 @@ record GuestTpm(GuestClient guest, List<String> secrets) {
         return send("8002", command);
     }
 
-    /** Returns the response without its header. */
+    /**
+     * Sends a command, asserts that it succeeds, and returns the response without its header.
+     * @param tag 8002 if the command has an authorization session, otherwise 8001
+     */
     private String send(String tag, String command) throws IOException {
         var response =
                 guest.runShell(

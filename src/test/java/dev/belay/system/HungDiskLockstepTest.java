@@ -23,6 +23,9 @@ class HungDiskLockstepTest {
             new LabExtension(
                     "stilldisk", options -> options.withSettings("belay.node.disks-dir = \"\""));
 
+    /**
+     * The data directory of the server whose disk hangs. Scripts receive its path as {@code $0}.
+     */
     private static LabNodeDirectory dataDirectory;
     private static LockstepVmDriver lockstepVm;
 

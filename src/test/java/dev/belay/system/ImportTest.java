@@ -41,8 +41,8 @@ class ImportTest {
                 "base",
                 baseDisk.length,
                 EsxiSnapshot.randomChanges(random, baseDisk.length, 3000));
-        // The seSparse format splits a grain (block) number into two bit fields. Changing more than
-        // 4096 blocks exercises both.
+        // The seSparse format splits a block number into two bit fields. More than 4096 changed
+        // blocks are needed to use both fields.
         var vmx =
                 EsxiSnapshot.SE_SPARSE.write(
                         directory,
@@ -98,7 +98,8 @@ class ImportTest {
                         DebianTestVm.macFor(vm.address()));
         var vmConfig = Path.of(exportOutput.lines().toList().getLast());
         if (format.equals("PROXMOX") || format.equals("LIBVIRT")) {
-            // This guest has no virtio drivers.
+            // Replace the virtio devices with emulated ones, to imitate a guest without virtio
+            // drivers.
             Files.writeString(
                     vmConfig,
                     Files.readString(vmConfig)

@@ -61,10 +61,8 @@ class InstallerTest {
     }
 
     /**
-     * Waits until the screen shows a prompt and no longer changes.
-     *
-     * @param previousPromptHash the hash of an earlier prompt to ignore
-     * @return the hash of the screenshot
+     * Waits until the screen shows a new prompt and stops changing, and returns the hash of its
+     * screenshot.
      */
     private static int awaitPrompt(String fileName, int previousPromptHash) {
         var lastHash = new AtomicInteger();

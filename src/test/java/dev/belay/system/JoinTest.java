@@ -18,6 +18,10 @@ import org.junit.jupiter.api.io.TempDir;
 class JoinTest {
     private static final Pattern JOIN_MESSAGE = Pattern.compile("is a member after \\d+ ms");
 
+    /**
+     * The script performs all steps, and this test checks its output. The "stranger" is a client
+     * without credentials.
+     */
     @Test
     void machinesJoinAndLeaveAndUserLogsIn(@TempDir Path directory) throws IOException {
         var output = Script.run("resources/join/cluster.sh", "../../belay", directory.toString());

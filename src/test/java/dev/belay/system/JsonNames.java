@@ -14,7 +14,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Lists the property names that one mapper writes and reads, without naming a class. */
+/**
+ * Lists the JSON property names that one mapper writes and reads. Types are identified by labels
+ * instead of class names, so renaming a class does not change the list.
+ */
 final class JsonNames {
     private final String mapperName;
     private final ObjectMapper mapper;
@@ -35,7 +38,10 @@ final class JsonNames {
                 : Stream.of(type);
     }
 
-    /** Returns each type's Kryo ID, or else the first path by which it was reached. */
+    /**
+     * Returns each type's label, which is its Kryo ID or else the first property path that led to
+     * the type.
+     */
     Map<Class<?>, String> labels() {
         return labels;
     }
@@ -44,7 +50,7 @@ final class JsonNames {
         return lines;
     }
 
-    /** Adds a type and all that it contains. */
+    /** Adds a type and, recursively, the types of its properties. */
     void add(String label, Class<?> type) throws IOException {
         visit(label, mapper.constructType(type));
     }
@@ -93,6 +99,10 @@ final class JsonNames {
         return writtenProperties + (readProperties.equals(writtenProperties) ? "" : " reads " + readProperties);
     }
 
+    /**
+     * Returns each serialized property as {@code name@componentIndex}, or as {@code name()} if it
+     * is not a record component. Also visits the properties' types.
+     */
     private List<String> visitWrittenProperties(String label, JavaType type) throws IOException {
         var components =
                 Stream.of(type.getRawClass().getRecordComponents())

@@ -16,9 +16,9 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.TestWatcher;
 
 /**
- * Provides a test class with a lab, which is a cluster simulated on this machine. By default, the
- * lab has two servers and a witness (a node that only votes). When a test fails, the extension
- * prints the last lines of the node logs and guest consoles.
+ * Starts a lab, which is a cluster simulated on this machine, for a test class. By default, the lab
+ * has two servers and a witness. When a test fails, the extension prints the last lines of the node
+ * logs and guest consoles.
  */
 final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWatcher {
     private static final int LOG_TAIL_LINES = 60;
@@ -63,12 +63,14 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     }
 
     /**
-     * Returns an extension that shares its lab with other test classes. Use it unless the class
-     * tests startup or the initial state. Sharing saves time, because newly started nodes are slow
-     * and CPU-intensive.
+     * Returns an extension that shares its lab with other test classes. Sharing saves time, because
+     * newly started nodes are slow and CPU-intensive. Tests of startup or of the initial state need
+     * a dedicated lab instead.
      *
-     * <p>Each class receives a healthy lab without VMs; after a test failure, the next class
-     * receives a new lab. Servers that fail repeatedly are quarantined for only one second.
+     * <p>Each test class receives a healthy lab without VMs. If a test fails, the lab is replaced
+     * before the next class runs.
+     *
+     * <p>The shared lab shortens the quarantine of repeatedly failing servers to one second.
      */
     static LabExtension shared() {
         var extension =
@@ -177,8 +179,8 @@ final class LabExtension implements BeforeAllCallback, AfterAllCallback, TestWat
     }
 
     /**
-     * Deletes the shared disks. They outlive their VMs, so a later VM of the same name would find
-     * stale data.
+     * Deletes the disks that deleted VMs have left on shared storage. Otherwise a later VM of the
+     * same name would find stale data.
      */
     private static void clearSharedStorage(Lab lab) throws IOException {
         try (var disks = Files.list(Files.createDirectories(lab.sharedDirectory()))) {

@@ -8,8 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Runs scripts on a directory inside the mount namespace of a test cluster's node. Anything that
- * the scripts mount disappears with the node's processes, even if the test fails.
+ * Runs scripts on a directory that belongs to a node in a {@link Lab} (a test cluster). The scripts
+ * run in the node's mount namespace, so their mounts disappear with the node's processes, even if
+ * the test fails.
  */
 final class LabNodeDirectory {
     private final Lab lab;
@@ -27,8 +28,7 @@ final class LabNodeDirectory {
 
     /**
      * Runs the script while the node process is down, so that nothing else writes to the directory.
-     * The script must be quick, because the node's lease (its permission to run VMs) is not renewed
-     * meanwhile.
+     * The script must be quick, because the node's lease is not renewed meanwhile.
      */
     void runWithNodeStopped(String script) throws IOException, InterruptedException {
         lab.pause(node);

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("console")
 class LargeOverviewTest {
+    /** Polls until the first row is painted, and yields the milliseconds since navigation began. */
     private static final String RENDER_TIME_SCRIPT =
             """
             new Promise(function look(done) {

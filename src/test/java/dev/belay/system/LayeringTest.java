@@ -126,9 +126,8 @@ class LayeringTest {
     }
 
     /**
-     * Allows one existing cycle, whose five classes handle how a running VM gains and loses a
-     * second server. Other cycles are forbidden, because classes in a cycle cannot be understood
-     * separately.
+     * Forbids cycles, because classes in a cycle cannot be understood separately. The one exception
+     * is the existing cycle of the five classes that add and remove a running VM's secondary.
      */
     @Test
     void vmDecisionsHaveNoNewDependencyCycles() {
@@ -138,7 +137,7 @@ class LayeringTest {
             type.getDirectDependenciesFromSelf().stream()
                     .map(dependency -> topLevelName(dependency.getTargetClass()))
                     .filter(target -> !target.equals(topLevelName(type)))
-                    // Builders are generated from records at compile time.
+                    // Ignore builders, which are generated from records at compile time.
                     .filter(target -> !target.endsWith("Builder"))
                     .forEach(targets::add);
         }

@@ -13,8 +13,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the adoption of VMs that were created with {@code virt-install}. Libvirt still launches an
- * adopted VM, but Belay decides where and when it runs. Releasing the VM returns control to
+ * Tests the adoption of VMs that were created with {@code virt-install}. Belay decides where and
+ * when an adopted VM runs, and launches it through libvirt. Releasing the VM returns control to
  * libvirt. A trial start checks in advance that a server can launch the VM.
  */
 @Tag("libvirt")

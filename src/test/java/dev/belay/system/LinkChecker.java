@@ -33,7 +33,7 @@ final class LinkChecker {
         }
     }
 
-    /** Checks every page in the directory. No link may lead outside it. */
+    /** Checks every page in the directory. Fails if a link leads outside the directory. */
     static void checkAllPages(Path manualDirectory) throws IOException {
         try (var files = Files.list(manualDirectory)) {
             var pages = files.filter(file -> file.toString().endsWith(".md")).toList();

@@ -43,6 +43,9 @@ class LintTest {
         assertThatThrownBy(this::lint).hasMessageContaining(expectedRuleId);
     }
 
+    /**
+     * The file {@code words.js} is listed in {@code exempt.txt}, so only {@code new.js} is checked.
+     */
     @Test
     void typeCheckedFileMayImportExemptFiles() throws IOException {
         var consoleDirectory = Files.createDirectories(checkout.resolve(CONSOLE_DIRECTORY));

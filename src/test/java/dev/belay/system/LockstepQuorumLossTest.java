@@ -21,9 +21,9 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Partitions the two servers of a lockstep VM from the Raft quorum, but not from each other. A
- * lockstep VM runs as a pair of replicas, one on each server. A server normally needs a lease from
- * the quorum to run VMs. The replicas can do without it as long as they confirm to each other that
- * they are in sync. Clients must be unaffected, and the VM must not start elsewhere.
+ * server normally needs a lease from the quorum to run VMs. The VM's two replicas need no lease as
+ * long as they confirm to each other that they are in sync. Clients must be unaffected, and the VM
+ * must not start elsewhere.
  */
 @Tag("lockstep")
 class LockstepQuorumLossTest {
@@ -40,9 +40,11 @@ class LockstepQuorumLossTest {
     private static final List<String> WITNESSES = List.of("witness", "witness2");
 
     /**
-     * Three nodes vote: one server and two witnesses, which run no VMs. The heartbeat timeout
-     * between the replicas is increased, because a busy machine may delay heartbeats. After a
-     * timeout, neither replica could continue without a quorum.
+     * The lab has two servers and two witnesses. Only one of the servers votes, so the witnesses
+     * alone form a quorum.
+     *
+     * <p>The replicas' heartbeat timeout is increased because a busy machine may delay heartbeats.
+     * If the timeout expired while the servers had no quorum, neither replica could continue.
      */
     @RegisterExtension
     static final LabExtension LAB =
@@ -69,8 +71,9 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * The Raft log stalls on all nodes, and the servers wait for it to resume. The witnesses
-     * restart meanwhile. They form a new cluster unless they soon find the servers.
+     * Without a quorum, the Raft log stalls on all nodes. The servers' node processes must wait for
+     * the quorum instead of restarting. The isolated witnesses do restart, and form a new cluster
+     * if they do not find the servers soon enough.
      */
     @Test
     @Tag("smoke")
@@ -87,8 +90,8 @@ class LockstepQuorumLossTest {
 
     /**
      * The witnesses have a quorum but must not restart the VM. They remove both servers from the
-     * cluster, so both node processes restart when the partition heals. The replicas keep running
-     * throughout.
+     * cluster. When the partition heals, each server's node process detects its removal and
+     * restarts. The replicas keep running throughout.
      */
     @Test
     void pairKeepsRunningWhenOnlyWitnessesHaveQuorum() {
@@ -107,9 +110,9 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * Each server also runs a VM without lockstep. If only one server failed, it would be fenced
-     * (excluded) so that this VM could restart elsewhere. A simultaneous loss suggests a network
-     * fault, so fencing is suspended and the API explains why.
+     * Losing both servers at once suggests a network fault, so the cluster suspends fencing (the
+     * API state "frozen"). To give the cluster a reason to fence, each server also runs a VM
+     * without lockstep. Such a VM can restart elsewhere only after fencing.
      */
     @Test
     void serversThatVanishTogetherAreNotFenced() {
@@ -156,8 +159,8 @@ class LockstepQuorumLossTest {
     }
 
     /**
-     * Cuts the links of one witness at a time, so that both servers become unreachable almost
-     * simultaneously.
+     * Loops over the witnesses first, so that each witness loses both servers at almost the same
+     * time.
      */
     private static void cutServersFromWitnesses() {
         WITNESSES.forEach(witness ->

@@ -18,12 +18,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Injects faults into a lockstep VM. Such a VM runs as two replicas, a primary and a secondary, on
- * different servers. Whenever their output differs, a checkpoint copies the primary's state to the
- * secondary. A third node, the witness, runs no VMs but votes in the Raft log (the journal).
+ * Injects faults into a lockstep VM. Whenever the output of its two replicas differs, a checkpoint
+ * copies the primary's state to the secondary.
  *
  * <p>A client that keeps one TCP connection open must receive every reply exactly once, and no
- * acknowledged write may be lost.
+ * acknowledged write may be lost. Each request to the guest's port 8 appends a line to its disk.
+ * The last argument of {@code assertUninterrupted} is the expected primary after the fault, or ""
+ * for either server.
  */
 @Tag("lockstep")
 class LockstepTest {
@@ -32,8 +33,8 @@ class LockstepTest {
     @RegisterExtension static final LabExtension LAB = LabExtension.shared();
 
     /**
-     * Longer than the timeout for declaring a server failed when it is reachable but not a cluster
-     * member.
+     * A server that drops out of the Pekko cluster is declared failed after a timeout, even if it
+     * is reachable. This outage lasts longer than that timeout.
      */
     private static final Duration LINK_OUTAGE = Duration.ofSeconds(20);
 
@@ -109,7 +110,10 @@ class LockstepTest {
         }
     }
 
-    /** The secondary cannot take over until the initial sync is complete, so the guest reboots. */
+    /**
+     * The guest must reboot, because a secondary cannot take over until the initial sync is
+     * complete.
+     */
     @Test
     void restartsAndResyncsWhenQemuCrashesDuringSync() {
         disableLockstep();
@@ -225,7 +229,8 @@ class LockstepTest {
         try (var splitBrainMonitor = new PacketFilterMonitor(LAB.lab(), VM)) {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> cluster.lab().cutNetwork(primary, Lab.Direction.BOTH), secondary);
-            // No command can reach the old primary, so its watchdog pauses it.
+            // The old primary is cut off and cannot be told to stop. Its watchdog pauses it when
+            // the lease expires.
             await().atMost(ClusterDriver.TIMEOUT)
                     .untilAsserted(() ->
                             assertThat(cluster.lab().unpausedQemus(VM)).containsExactly(winner));
@@ -402,9 +407,8 @@ class LockstepTest {
     }
 
     /**
-     * The witness is the preferred journal leader, because a server failure then requires no
-     * election. It is also the VM's coordinator (the node that hosts the VM's decision logic) until
-     * the test kills it.
+     * The witness is the preferred Raft leader, so that a server failure requires no election. The
+     * witness also hosts the VM's supervisor actor.
      */
     @Test
     void lockstepSurvivesWitnessLossAndWitnessBecomesLeaderAgain() {
@@ -413,7 +417,7 @@ class LockstepTest {
         LAB.lab().cutPower("witness");
         try {
             awaitLeaderAmong(LAB.lab().servers());
-            // The new coordinator must report the same state for the VM.
+            // The supervisor restarts on another node, and must report the same state for the VM.
             lockstepVm.assertUninterruptedWithWrites(
                     () ->
                             await().atMost(ClusterDriver.TIMEOUT)

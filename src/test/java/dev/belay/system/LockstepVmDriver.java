@@ -80,8 +80,9 @@ final class LockstepVmDriver implements AutoCloseable {
     }
 
     /**
-     * Removes all injected faults. If the test lowered the protection level or broke the
-     * connection, this method fails, but first repairs both so that later tests are not affected.
+     * Removes all injected faults, and restores the protection level and the connection for later
+     * tests. After this cleanup, the method fails the current test if that test lowered the level
+     * or broke the connection.
      */
     void restoreHealth() {
         var lab = cluster.lab();
@@ -117,7 +118,10 @@ final class LockstepVmDriver implements AutoCloseable {
         assertThat(appendLine()).as("number of the next line").isEqualTo(lastLineNumber + 1);
     }
 
-    /** Asserts that the client receives every reply during the disruption. */
+    /**
+     * Asserts that the client receives every reply during the disruption. The VM may end up in
+     * state {@code Raising}, in which it syncs a new secondary.
+     */
     void assertUninterrupted(Runnable disruption, String expectedServer) {
         var initialStats = client.stats();
         disruption.run();
@@ -171,7 +175,7 @@ final class LockstepVmDriver implements AutoCloseable {
         assertThat(response.status()).isEqualTo(202);
     }
 
-    /** Returns the VM's QEMUs according to the process table. */
+    /** Returns the VM's QEMU processes. */
     List<Lab.Qemu> qemus() {
         return cluster.lab().qemus(VM);
     }

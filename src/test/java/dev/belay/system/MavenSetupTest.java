@@ -9,8 +9,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests how {@code maven.sh} handles a failed or corrupt download of Maven. A fake script replaces
- * the installed Maven, which performs the download.
+ * Tests how {@code maven.sh} handles a failed or corrupt download. The script uses the installed
+ * {@code mvn} to download the required Maven version. These tests replace {@code mvn} with a fake.
  */
 class MavenSetupTest {
     @TempDir Path bin;

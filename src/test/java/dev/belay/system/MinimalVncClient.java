@@ -30,7 +30,7 @@ final class MinimalVncClient implements AutoCloseable {
         in.readNBytes(securityTypeCount);
         send(new byte[] {1}); // security type: none
         in.readNBytes(4);
-        send(new byte[] {1}); // shared session
+        send(new byte[] {1}); // share the screen with other clients
         var serverInit = ByteBuffer.wrap(in.readNBytes(24));
         screenWidth = serverInit.getShort(0);
         in.readNBytes(serverInit.getInt(20));

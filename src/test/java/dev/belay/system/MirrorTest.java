@@ -13,9 +13,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Injects faults into a VM whose disk is mirrored to a second server. The VM has protection level
- * RESTART, so it reboots on the mirror server if its own server fails. No acknowledged write may be
- * lost, and losing the mirror must not affect clients.
+ * Injects faults into a VM whose disk is mirrored to a second server. The API calls that server the
+ * "secondary". The VM has protection level RESTART: if its own server fails, it reboots on the
+ * mirror server. No acknowledged write may be lost, and losing the mirror must not affect clients.
  */
 @Tag("disks")
 class MirrorTest {
@@ -147,8 +147,10 @@ class MirrorTest {
     }
 
     /**
-     * Belay must not recreate the lost disk from its image, because mirroring would then overwrite
-     * the intact copy.
+     * Belay must not recreate the lost disk copy from the VM's image. The recreated disk would be
+     * mirrored to the other server and overwrite the intact copy there.
+     *
+     * <p>A server keeps its disk copies in the directory "legs".
      */
     @Test
     void startsFromOtherCopyWhenStoppedVmLosesOneDiskCopy() throws IOException {
@@ -160,8 +162,8 @@ class MirrorTest {
         mirroredVm.postAction("/start");
         cluster.awaitReachable(guest);
         assertThat(cluster.serverOf(VM)).isEqualTo(cluster.otherServer(firstServer));
-        // Verify that Belay first tried the server that lost the disk. The servers have equal free
-        // capacity, so the first server in the list is preferred.
+        // Verify that Belay first tried the server that lost the disk. Both servers have equal free
+        // capacity, and Belay breaks the tie by choosing the first server in the list.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(cluster.lab().logFile(firstServer))
@@ -176,8 +178,8 @@ class MirrorTest {
         var server = cluster.serverOf(VM);
         stopVm();
         cluster.lab().cutPower(server);
-        // Wait until the cluster has fenced (excluded) the failed server. Otherwise the start
-        // command could go to that server, and the VM would have to wait for it to return.
+        // Wait until the cluster has fenced the failed server. Otherwise the start command could go
+        // to that server, and the VM would not start until the server returned.
         await().atMost(ClusterDriver.TIMEOUT)
                 .ignoreExceptions()
                 .until(() ->

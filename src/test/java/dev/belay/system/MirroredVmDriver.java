@@ -31,7 +31,10 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
         cluster.awaitSingleQemu(name);
     }
 
-    /** Starts a client that appends lines continuously, and waits for its first replies. */
+    /**
+     * Starts a client that makes the guest append lines to its disk continuously, and waits for the
+     * first replies.
+     */
     private ContinuousClient startWriter() {
         var writer = new ContinuousClient(guest.address(), 8);
         writer.awaitMoreReplies(20);
@@ -40,7 +43,7 @@ record MirroredVmDriver(ClusterDriver cluster, String name, GuestClient guest) {
 
     /**
      * Asserts that the disruption restarts the VM on its mirror server, and that no acknowledged
-     * write is lost.
+     * write is lost. Each restart increases the VM's epoch.
      */
     void assertFailsOver(Runnable disruption) {
         var initialState = cluster.vm(name);

@@ -59,10 +59,7 @@ class MissingQemuTest {
         }
     }
 
-    /**
-     * Lockstep (running the VM on both servers) is unavailable, but disk mirroring works with any
-     * QEMU.
-     */
+    /** The VM falls back to disk mirroring, which works with any QEMU. */
     @Test
     void skipsLockstepWithExplanationWhenQemuSelfTestFails() throws IOException {
         var rejectIncomingPrelude =
@@ -89,14 +86,18 @@ class MissingQemuTest {
         }
     }
 
-    /** The VM cannot migrate because the servers report different QEMU versions. */
+    /**
+     * The VM cannot migrate because the servers report different QEMU versions. The test detects a
+     * restart by the VM's epoch, which increases with each start.
+     */
     @Test
     void maintenanceRestartsUnmigratableVmOnlyOnRequest() throws IOException {
         var newerVersionPrelude =
                 "case \" $* \" in *' --version '*) echo QEMU emulator version 11.99.0; exit ;; esac";
         try (var _ = overrideQemu("alpha", System.getenv("BELAY_QEMU"))) {
             try (var _ = overrideQemu("bravo", writeQemuWrapper("newer", newerVersionPrelude))) {
-                // Start on the newer QEMU, because migration in the other direction is allowed.
+                // The VM must start on bravo, which reports the newer QEMU. Migration is refused
+                // only from a newer to an older QEMU.
                 cluster.postServerAction("alpha", "/maintenance");
                 var guest = cluster.createVmWithDiskData("stays");
                 cluster.postServerAction("alpha", "/activate");

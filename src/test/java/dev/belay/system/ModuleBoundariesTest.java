@@ -100,8 +100,8 @@ class ModuleBoundariesTest {
                         "dev.belay.qemu..",
                         "dev.belay.node..",
                         "dev.belay.config",
-                        // These two packages convert disks with qemu-img and adopt VMs from
-                        // libvirt.
+                        // The importer converts disks with qemu-img, and the adoption package takes
+                        // over VMs from libvirt.
                         "dev.belay.importer.disk",
                         "dev.belay.adoption",
                         "dev.belay.doctor..")

@@ -9,7 +9,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Checks that a new lab (a local test cluster) starts at the newest cluster version. The version
- * determines which features are enabled, so a delayed upgrade would make tests depend on timing.
+ * determines which features are enabled. If a lab were upgraded only after it started, a test could
+ * try to use a feature that is still disabled.
  */
 @Tag("tools")
 class NewLabTest {

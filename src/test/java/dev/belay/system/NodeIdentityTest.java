@@ -21,13 +21,14 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Checks that restarts, duplicate node names, and lost or full data directories never split the
- * cluster or disturb its VMs. Voters are the nodes that replicate the journal, the cluster's Raft
- * log. The cluster's generation number increases whenever a new cluster is formed.
+ * Checks that a node's problems never split the cluster or disturb its VMs. The tests cover
+ * restarts, duplicate node names, and lost or full data directories.
+ *
+ * <p>The journal is the cluster's Raft log.
  */
 @Tag("join")
 class NodeIdentityTest {
-    /** The short cool-down keeps servers that fail repeatedly out of quarantine. */
+    /** The short cool-down prevents servers from being quarantined for repeated failures. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(
@@ -145,6 +146,7 @@ class NodeIdentityTest {
         cluster.deleteVm("alone");
     }
 
+    /** The marker file "begins-anew" exists until the readmitted voter has caught up. */
     @Test
     void serverThatLostDataDoesNotVoteUntilReadmitted() throws Exception {
         var initialQemus = startVm("kept");
@@ -161,7 +163,8 @@ class NodeIdentityTest {
         assertUndisturbed("kept", initialQemus);
 
         lab.post("/api/v1/servers/" + server + "/readmit");
-        // The supervisor that logged "not restarting" may not have exited yet.
+        // Retry, because the node's parent process, which logged "not restarting", may not have
+        // exited yet.
         await().atMost(ClusterDriver.TIMEOUT).until(() -> lab.start(server));
         lab.awaitReady(server, ClusterDriver.TIMEOUT);
         await("server votes again")
@@ -215,9 +218,8 @@ class NodeIdentityTest {
     }
 
     /**
-     * A lease is a server's time-limited permission to run VMs. Before a failover, the other nodes
-     * wait for the lease duration stored in the journal. A server with a longer lease could still
-     * be running its VMs after that wait.
+     * Before a failover, the other nodes wait for the lease duration stored in the journal. A
+     * server with a longer lease could still be running its VMs after that wait.
      */
     @Test
     void serverRefusesToStartWithChangedLeaseSettings() throws Exception {
@@ -272,8 +274,8 @@ class NodeIdentityTest {
     }
 
     /**
-     * Creates VMs until the server logs the message. The journal preallocates space, so the first
-     * writes to a full disk still succeed.
+     * Creates VMs with large specs until the server logs the message. One VM is not enough, because
+     * writes to a full disk succeed until the journal has used up its preallocated space.
      */
     private List<String> createLargeVmsUntilLogged(String failedServer, String message) {
         var disks =

@@ -9,8 +9,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Checks that Belay's disk mirroring works on the oldest supported versions: libvirt 9.0 and QEMU
- * 7.2.
+ * Checks that Belay can adopt (take control of) a libvirt VM and mirror its disks on the oldest
+ * supported versions: libvirt 9.0 and QEMU 7.2.
  */
 @Tag("libvirt")
 class OldestLibvirtTest {

@@ -55,6 +55,10 @@ class OverlappingOperationsTest {
         }
     }
 
+    /**
+     * A migration or a graceful stop waits for a running snapshot. Killing the VM or shutting down
+     * its server does not wait.
+     */
     @Test
     void migrationAndGracefulStopWaitForSnapshot() throws IOException {
         var guest = cluster.createVm("web", TestVm.Disk.MIRRORED);

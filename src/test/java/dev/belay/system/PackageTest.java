@@ -84,8 +84,8 @@ class PackageTest {
     }
 
     /**
-     * Follows the installation guide. The test runs the unit file's commands directly, because
-     * systemd is not available.
+     * Follows the installation guide, whose sample VM is named "first". The test runs the unit
+     * file's commands directly, because systemd is not available.
      */
     @Test
     void quickStartWorksAndUninstallIsRefusedWhileVmRuns() throws IOException {
@@ -121,7 +121,10 @@ class PackageTest {
                 """);
     }
 
-    /** Updates from the last release and rolls back, with a fake systemctl. */
+    /**
+     * Updates from the last release and rolls back, with a fake systemctl. To detect a VM restart,
+     * the test compares the PID of the VM's watchdog process, which is named "leash".
+     */
     @Test
     void vmKeepsRunningWhileNodeIsUpdated() throws IOException {
         var output =
@@ -194,10 +197,7 @@ class PackageTest {
                         "@novnc/novnc");
     }
 
-    /**
-     * Error messages refer users to the manual, so the files that it links to must be installed
-     * too.
-     */
+    /** Error messages refer users to the installed manual, so its links must work. */
     @Test
     void installedManualIncludesAllLinkTargets() throws IOException {
         runInCleanRoot("test -r /usr/share/doc/belay/belay-defaults.conf");

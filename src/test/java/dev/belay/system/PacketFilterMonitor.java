@@ -7,9 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Checks in the background that only one server's packet filter at a time lets a VM's packets
- * through. Clients cannot detect a violation for a lockstep VM, because its two instances share a
- * boot ID and send identical replies.
+ * Checks in the background that no two servers forward a VM's packets at the same time. The clients
+ * of a lockstep VM cannot detect such an overlap, because both instances of the VM share a boot ID
+ * and send identical replies.
  */
 final class PacketFilterMonitor implements AutoCloseable {
     private static final long POLL_INTERVAL_MILLIS = 100;
@@ -43,7 +43,8 @@ final class PacketFilterMonitor implements AutoCloseable {
         if (serversRunningVm.size() < 2) {
             return;
         }
-        // The queries are not an atomic snapshot, so a second pass confirms a violation.
+        // The servers are queried one after another, so a takeover between two queries could look
+        // like a violation. To rule that out, query the servers again.
         var forwardingServers = serversRunningVm.stream().filter(this::isForwarding).toList();
         var isViolation =
                 forwardingServers.size() > 1

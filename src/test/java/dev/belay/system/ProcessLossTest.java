@@ -13,7 +13,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Crashes the node's JVM, QEMU, or the guest kernel.
+ * Tests recovery from a crash of the node's JVM, QEMU or the guest kernel. A VM's epoch increases
+ * whenever the VM restarts.
  *
  * <p>A server pauses its VMs unless its node process renews a lease in time. This test lengthens
  * the lease so that it outlasts a JVM restart on a busy machine. The benchmarks verify that the
@@ -49,8 +50,8 @@ class ProcessLossTest {
                                                 && line.contains("running")));
         cluster.lab().awaitReady(server, ClusterDriver.TIMEOUT);
 
-        // The node has a higher priority than QEMU, so that high load is not mistaken for a
-        // failure.
+        // The node has a higher priority than QEMU, so that busy guests cannot starve the node and
+        // make it appear to have failed.
         assertThat(autogroupNice(cluster.nodePid(server))).isEqualTo(-15);
         assertThat(autogroupNice(initialQemus.getFirst().pid())).isZero();
         assertThat(guest.bootId()).as("boot ID of the guest").isEqualTo(bootId);
@@ -106,8 +107,8 @@ class ProcessLossTest {
     }
 
     /**
-     * The primary of a lockstep VM is replaced by the secondary. Unless its network output is
-     * blocked, the old primary keeps answering ARP requests until its lease expires.
+     * The secondary takes over when the primary's node process exits. The old primary's output must
+     * be blocked at once, or its guest would keep answering ARP requests until the lease expires.
      */
     @Test
     void blocksPrimaryOutputWhenNodeProcessExits() {

@@ -13,6 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
 class PruneJarsTest {
     @TempDir Path buildDirectory;
 
+    /**
+     * Runs the script for a build whose current jars are {@code log-core-2.jar} and {@code
+     * belay-2.jar}.
+     */
     private String[] pruneAndListRemainingJars(List<String> initialJars) throws IOException {
         var lib = Files.createDirectory(buildDirectory.resolve("lib"));
         for (var jar : initialJars) {

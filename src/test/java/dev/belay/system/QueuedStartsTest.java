@@ -46,6 +46,7 @@ class QueuedStartsTest {
         assertThat(response.status()).as("%s", response).isEqualTo(201);
     }
 
+    /** The JSON field "turn" is a VM's position in the start queue. */
     @Test
     void restartsVmsByPriorityAndReportsQueuePositions() {
         var failedServer = cluster.lab().servers().getFirst();
@@ -83,8 +84,8 @@ class QueuedStartsTest {
                                 Comparator.comparing(
                                         priority -> qemuStartTicks(vmName(priority), survivor)))
                         .toList();
-        // The first two VMs may start out of order, because the other start commands may not have
-        // arrived yet.
+        // The server can order only the start commands that it has received. The first two VMs may
+        // start before the commands for higher priorities arrive.
         assertThat(prioritiesInStartOrder.indexOf(VM_COUNT)).as("%s", prioritiesInStartOrder).isLessThanOrEqualTo(2);
         assertThat(prioritiesInStartOrder.subList(2, VM_COUNT))
                 .as("%s", prioritiesInStartOrder)

@@ -54,7 +54,7 @@ final class RawApi {
     }
 
     private static HttpResponse<String> send(URI apiUri, String method, String path, String jsonBody) {
-        // Each request uses a new client, because a pooled connection would outlive a node that
+        // Each request uses a new client, because a pooled connection breaks silently when the node
         // loses power.
         try (var client = HttpClient.newBuilder().connectTimeout(Duration.ofSeconds(5)).build()) {
             var request =

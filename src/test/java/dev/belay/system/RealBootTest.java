@@ -21,6 +21,10 @@ import org.junit.jupiter.api.io.TempDir;
 class RealBootTest {
     @TempDir private Path dir = Path.of("");
 
+    /**
+     * The checks are in real-boot.sh, which runs at each boot. Boot 2 follows a reboot, and boot 3
+     * follows a power cut.
+     */
     @Test
     void encryptedClusterRecoversAfterRebootAndPowerCut() throws IOException {
         Script.assumeRelocatableJdk();

@@ -93,6 +93,7 @@ class RealClockTest {
                 .untilAsserted(() -> assertThat(clockError(guest)).isLessThan(TOLERANCE));
     }
 
+    /** Returns how far the guest's clock is off. The guest's time is read from its database. */
     private static Duration clockError(DebianGuest guest) throws IOException {
         try (var database = new DatabaseReader(guest)) {
             return database.clockLag().abs();

@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Puts load on PostgreSQL and nginx in a lockstep VM, which runs on two servers at once. Cutting
- * the power of either server must not affect any connected client.
+ * Puts load on PostgreSQL and nginx in a lockstep VM. Cutting the power of either server must not
+ * affect any connected client.
  */
 @Tag("guests")
 class RealProgramsTest {
@@ -26,6 +26,7 @@ class RealProgramsTest {
      */
     private static final Duration SYNC_TIMEOUT = Duration.ofMinutes(5);
 
+    /** The short cool-down lets a failed server host VMs again soon after it returns. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(VM, options -> options.withSettings("belay.calm.cool-down = 1s"));
@@ -49,7 +50,8 @@ class RealProgramsTest {
             assertThat(audit.acknowledged()).isPositive();
             assertThat(audit.isConsistent()).as("%s", audit).isTrue();
 
-            // After a hard restart, the database contains only the data that reached its disk.
+            // The audit compares the database with the acknowledged writes. Repeat it after a hard
+            // restart, to prove that those writes reached the disk.
             LAB.lab().post("/api/v1/vms/" + VM + "/stop?kill=true");
             await().atMost(ClusterDriver.TIMEOUT)
                     .ignoreExceptions()

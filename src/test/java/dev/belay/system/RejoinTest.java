@@ -31,8 +31,8 @@ class RejoinTest {
     private static ClusterDriver cluster;
 
     /**
-     * Places the VM on bravo. A partitioned node that runs a VM waits for the partition to heal. A
-     * partitioned node without VMs, such as alpha, restarts its process.
+     * Places the VM on bravo, so that bravo waits for a partition to heal. Only nodes with VMs
+     * wait. A partitioned node without VMs, such as alpha, restarts its process instead.
      */
     @BeforeAll
     static void createVm() {
@@ -46,8 +46,8 @@ class RejoinTest {
     }
 
     /**
-     * TCP's retransmission backoff delays the heartbeats beyond the end of the outage, so long that
-     * Pekko would normally remove the server.
+     * TCP's retransmission backoff delays the heartbeats beyond the end of the outage. Pekko must
+     * not remove the server because of that delay.
      */
     @Test
     @Order(1)
@@ -91,6 +91,7 @@ class RejoinTest {
                 .until(() -> lab.serversRunning("web").contains(cluster.otherServer(server)));
     }
 
+    /** Waits until {@code observer} has removed {@code removedNode} from its Pekko cluster. */
     private static void awaitRemovalOf(String removedNode, String observer) {
         awaitLogged(observer, "UID is now quarantined", lab.clusterAddress(removedNode));
     }

@@ -37,8 +37,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 
 /**
  * Checks that an upgrade from an earlier release loses nothing. Each subclass starts the current
- * build on a recording, which holds that release's cluster data as it was after a power cut. See
- * {@code releases/README.md}.
+ * build from a recording. A recording holds the data that a cluster of the earlier release left on
+ * disk after a power cut. See {@code releases/README.md}.
  */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
@@ -95,14 +95,13 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     /**
-     * A released version's data files, together with the API responses that it gave just before the
-     * power cut.
+     * The data files of a cluster that ran an earlier release, and that cluster's API responses
+     * from just before the power cut.
      */
     static final class Recording {
         private final Path directory;
         private final List<Path> links = new ArrayList<>();
 
-        /** Opens the recording in {@code releases/<release>}. */
         Recording(String release) {
             directory = RELEASES_DIRECTORY.resolve(release);
         }
@@ -167,7 +166,6 @@ abstract class ReleaseUpgradeTestBase {
                     .substring(name.length() + 1);
         }
 
-        /** Maps each VM name to the recorded line count and SHA-256 of its guest's data file. */
         Map<String, String> checksumsByVm() throws IOException {
             var vmNames =
                     jsonLines("vms.jsonl").stream().map(vm -> vm.path("name").asText()).toList();
@@ -179,9 +177,9 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     /**
-     * Adds a client address in the subnet that the guests used when they were recorded. The address
-     * is confined to a node's namespace, because other tests on this machine may use the same
-     * subnet.
+     * Adds a client address in the subnet that the guests used when they were recorded. Other tests
+     * on this machine may use the same subnet. To avoid a conflict, the address exists only inside
+     * one node's network namespace.
      */
     @BeforeAll
     void joinGuestNetwork() {
@@ -247,9 +245,9 @@ abstract class ReleaseUpgradeTestBase {
     }
 
     /**
-     * This test turns lockstep off, because an emulated guest in lockstep may take minutes to boot
-     * on a busy machine. It therefore runs after the tests that compare the cluster with the
-     * recording.
+     * This test changes a VM, so it runs after the tests that compare the cluster with the
+     * recording. It turns lockstep off because an emulated guest in lockstep may take minutes to
+     * boot on a busy machine.
      */
     @Test
     @Order(Order.DEFAULT + 1)
@@ -299,6 +297,10 @@ abstract class ReleaseUpgradeTestBase {
         return cluster.lab().get(path).orElseThrow();
     }
 
+    /**
+     * Summarizes a VM's disk files. In the API, "whole" means complete, "newest" means up to date,
+     * and "free" means orphaned.
+     */
     static List<String> describeDiskFiles(String vm, JsonNode files) {
         return files.path("disks")
                 .valueStream()
@@ -349,6 +351,7 @@ abstract class ReleaseUpgradeTestBase {
         return result.get();
     }
 
+    /** The test guest answers "?" on port 8 with the line count and SHA-256 of its data file. */
     private static Optional<String> requestChecksum(String address) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, 8), 2000);

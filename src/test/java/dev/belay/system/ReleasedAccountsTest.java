@@ -11,8 +11,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Checks that the user accounts and the API token of a Belay 0.2.0 cluster still work after an
- * upgrade to the current build. See {@code releases/README.md}.
+ * Checks that the user accounts and the API token of a Belay 0.2.0 cluster work after an upgrade.
+ * The test starts the current build on data that was recorded with 0.2.0. See {@code
+ * releases/README.md}.
  */
 @Tag("update")
 class ReleasedAccountsTest {

@@ -38,10 +38,7 @@ class ResizeAndDiskReuseTest {
                 .until(() -> cluster.vm(VM).path("state").asText().equals("Stopped"));
     }
 
-    /**
-     * Returns the size in MiB of each copy of this VM's disk. It ignores disks that other tests
-     * left behind.
-     */
+    /** Returns the size in MiB of each copy of this VM's disk. */
     private List<String> diskSizes() {
         return call("GET", "/api/v1/disks", "")
                 .path("disks")
@@ -51,7 +48,6 @@ class ResizeAndDiskReuseTest {
                 .toList();
     }
 
-    /** Returns a specification that recreates the VM. */
     private ObjectNode specToRecreateVm() {
         var vm = cluster.vm(VM);
         var spec = new ObjectMapper().createObjectNode();
@@ -93,8 +89,8 @@ class ResizeAndDiskReuseTest {
         cluster.awaitReachable(guest);
         assertThat(guest.diskLineCount()).isZero();
 
-        // The warning explains how to reuse the old disks. That advice must still work after the
-        // new VM has started with an empty disk.
+        // The hint on how to reuse the old disks must work even after the new VM has started with
+        // an empty disk.
         cluster.deleteVm(VM);
         createVm("?disks=" + hint.group(1), spec);
         mirroredVm.awaitMirrored();
@@ -108,6 +104,10 @@ class ResizeAndDiskReuseTest {
         assertThat(guest.diskLineCount()).isEqualTo(linesBeforeDeletion);
     }
 
+    /**
+     * Creates a VM. In the query, "of" names the deleted VM whose disks to reuse, and "disks" gives
+     * that VM's last epoch (run number), such as "e7".
+     */
     private JsonNode createVm(String query, ObjectNode spec) {
         return call("POST", "/api/v1/vms" + query, spec.toString());
     }

@@ -110,6 +110,7 @@ class RestoreTest {
         cluster.deleteVm("damaged");
     }
 
+    /** The restore must be rejected without powering off the existing VM. */
     private static void assertOversizedBackupIsRejected(Path backup) throws IOException {
         var manifest = backup.resolve("backup.json");
         var original = Files.readString(manifest);
@@ -129,6 +130,7 @@ class RestoreTest {
         }
     }
 
+    /** A legacy backup is one without a {@code backup.json} manifest. */
     private static void assertUnreadableLegacyBackupIsRejected(Path backup) throws IOException {
         var legacyBackup = Files.createDirectory(backup.resolveSibling("old"));
         Files.copy(backup.resolve("vm.json"), legacyBackup.resolve("vm.json"));

@@ -18,13 +18,15 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Updates a cluster from the last release to this build, node by node, while its VMs run. Both
- * builds must interoperate until the update is complete. {@code ReleaseCompatibilityTest} and
- * {@code ReleasedVotersTest} are much faster checks for protocol incompatibilities.
+ * Updates a cluster from the old build (the previous release) to the new build (this source tree),
+ * node by node, while its VMs run. Both builds must interoperate until the update is complete.
+ * {@code ReleaseCompatibilityTest} and {@code ReleasedVotersTest} are much faster checks for
+ * protocol incompatibilities.
  */
 @Tag("update")
 class RollingUpdateTest {
     private static final Path OLD_BUILD_LIB = Path.of(System.getenv("BELAY_RELEASE"), "target/lib");
+    /** Starts the new build if the node's update marker exists, and the old build otherwise. */
     private static final Path LAUNCHER = Path.of("resources/either.sh").toAbsolutePath();
     private static final Path NEW_BUILD_LIB =
             Path.of("../../target/lib").toAbsolutePath().normalize();
@@ -45,19 +47,19 @@ class RollingUpdateTest {
                                             Map.of(
                                                     "JAVA_HOME",
                                                     System.getProperty("java.home"),
-                                                    // The lease must outlast a node restart. That
-                                                    // is slow here, because the nodes have no AOT
-                                                    // cache and the machine is busy.
+                                                    // The lease must outlast a node restart.
+                                                    // Restarts are slow here, because the nodes
+                                                    // have no AOT cache and the machine is busy.
                                                     "BELAY_LEASE_DURATION",
                                                     "15s"))
                                     .withSettings("belay.calm.cool-down = 1s"));
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
+    /** The VM starts with one line of data on its disk, and that line must survive every step. */
     @Test
     void bothBuildsWorkSideBySideUntilAllNodesAreUpdated(@TempDir Path backupDirectory) throws IOException {
-        cluster.finishUpdate(); // Advances to the newest cluster version that the last release
-        // supports.
+        cluster.finishUpdate(); // Advances to the newest cluster version that the old build supports.
         var guest = cluster.createVmWithDiskData("web");
         var firstServer = cluster.serverOf("web");
         var secondServer = cluster.otherServer(firstServer);
@@ -100,7 +102,8 @@ class RollingUpdateTest {
                     .until(() -> versions(node).path("version").asInt() == ClusterVersion.NEWEST);
         }
         var sourceServer = cluster.serverOf("web");
-        // Retry, because a restarted server must first report its QEMU version.
+        // Retry, because a restarted server cannot take part in a migration until it has reported
+        // its QEMU version.
         await().atMost(ClusterDriver.TIMEOUT)
                 .untilAsserted(() -> {
                     var response =
@@ -166,7 +169,10 @@ class RollingUpdateTest {
         LAB.lab().awaitReady(ClusterDriver.TIMEOUT);
     }
 
-    /** The expected message has the last release's wording, because the old build logs it. */
+    /**
+     * Rolls the node back and expects it to refuse to start. The expected log message must match
+     * the old build's wording.
+     */
     private static void assertOldBuildRefusesToStart(String node) throws IOException {
         Files.delete(updateMarker(node));
         LAB.lab().crashNodeProcess(node);
@@ -206,6 +212,7 @@ class RollingUpdateTest {
                                 RollingUpdateTest::describeRelease));
     }
 
+    /** Returns the node's release, followed by the cluster versions that it supports ("speaks"). */
     private static String describeRelease(JsonNode node) {
         return node.path("release").asText() + " " + node.path("speaks");
     }

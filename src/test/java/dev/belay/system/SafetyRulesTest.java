@@ -52,7 +52,10 @@ class SafetyRulesTest {
         return NUMBER.matcher(list).results().map(number -> Integer.valueOf(number.group()));
     }
 
-    /** Returns only source directories, because concurrent builds may modify other directories. */
+    /**
+     * Returns the directories to scan. Build output is left out, because concurrent builds may
+     * modify it. The directory {@code leash} holds the watchdog's C source.
+     */
     private static List<Path> sourceDirectories() throws IOException {
         try (var modules = Files.list(ROOT)) {
             return Stream.concat(modules, Stream.of(ROOT))

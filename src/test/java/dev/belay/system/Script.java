@@ -45,7 +45,8 @@ final class Script {
 
     static ProcessBuilder processBuilder(String... command) {
         var builder = new ProcessBuilder(command).redirectErrorStream(true);
-        // Skip the build: the jars exist, and Maven is using them.
+        // Skip the build, because the jars already exist and the running Maven process is using
+        // them.
         builder.environment().put("BELAY_BUILT", "yes");
         return builder;
     }

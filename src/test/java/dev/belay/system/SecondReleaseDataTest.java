@@ -8,7 +8,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the upgrade from release 0.1.0 (data format 2). */
+/**
+ * Tests the upgrade from release 0.1.0 (data format 2), using cluster data that was recorded with
+ * that release.
+ */
 @Tag("update")
 class SecondReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.1.0");

@@ -33,6 +33,11 @@ class SecureBootTest {
 
     private final ClusterDriver cluster = new ClusterDriver(LAB.lab());
 
+    /**
+     * Writing a UEFI variable aborts a migration, so the VM can migrate only after the guest's
+     * write loop has stopped. The test stops the loop by creating /run/enough, and the guest
+     * confirms by creating /run/over.
+     */
     @Test
     void uefiVariablesSurviveMigrationFailoverAndBackup(@TempDir Path directory) throws Exception {
         var vm = DebianTestVm.create(LAB.lab(), VM, "uefi-secure");
@@ -54,8 +59,7 @@ class SecureBootTest {
         assertThat(cluster.serverOf(VM)).isEqualTo(source);
         vm.awaitProtected();
 
-        // The guest keeps writing variables while the server with its disk mirror fails and
-        // rejoins.
+        // The guest keeps writing variables while the mirror server fails and rejoins.
         var bootId = vm.guest().bootId();
         LAB.lab().cutPower(target);
         await().atMost(ClusterDriver.TIMEOUT)

@@ -17,8 +17,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Tests failover drills. A drill deliberately cuts a server off from the network, and compares each
- * VM's recovery with Belay's prediction.
+ * Tests failover drills. A drill deliberately cuts a server off from the network (stage CUT), and
+ * compares each VM's recovery with Belay's forecast. The drill ends when the server has rejoined
+ * (stage BACK). In the API, "course" is a drill's verdict.
  */
 @Tag("failover")
 class ServerDrillTest {
@@ -35,9 +36,7 @@ class ServerDrillTest {
         }
     }
 
-    /**
-     * Returns the API of the witness, a node that runs no VMs and stays connected during the drill.
-     */
+    /** The witness stays connected during the drill. */
     private URI witnessApi() {
         return cluster.lab().apiUri(cluster.lab().nodes().getLast());
     }
@@ -140,8 +139,8 @@ class ServerDrillTest {
     }
 
     /**
-     * The node process normally ends its server's isolation. If that process crashes, the isolation
-     * must expire in the kernel.
+     * The isolation must expire in the kernel, without help from the isolated server's node
+     * process.
      */
     @Test
     void drillEndsEvenIfNodeProcessCrashes() {

@@ -10,7 +10,8 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Tests failover when a whole server fails without warning. The cluster first fences the server: it
- * stops renewing the server's lease (its permission to run VMs) and waits for that lease to expire.
+ * stops renewing the server's lease and waits for that lease to expire. The VM then restarts
+ * elsewhere with a higher epoch.
  */
 @Tag("failover")
 class ServerLossTest {
@@ -86,8 +87,8 @@ class ServerLossTest {
         assertThat(cluster.stepDescriptions(cluster.lastFailoverReport("db")))
                 .anyMatch(step -> step.contains("no Belay processes"))
                 .anyMatch(step -> step.startsWith("fencing " + originalServer))
-                // Refused connections do not prove that the VMs have stopped, so the cluster still
-                // waits for the lease to expire.
+                // Refused connections do not prove that the VMs have stopped, so the cluster must
+                // wait for the lease to expire.
                 .anyMatch(step -> step.contains("lease expired during"));
         cluster.lab().start(originalServer);
         cluster.lab().awaitReady(originalServer, ClusterDriver.TIMEOUT);
@@ -95,8 +96,9 @@ class ServerLossTest {
     }
 
     /**
-     * The server resumes after its lease has expired, and its VM's output must not reach clients.
-     * The VM uses a local disk, because the paused server would keep a shared disk locked.
+     * The paused server's QEMU resumes after the lease has expired and tries to send packets. These
+     * packets must not reach a client. The VM uses an ephemeral disk, because the paused server
+     * would keep a shared disk locked.
      */
     @Test
     @Tag("smoke")

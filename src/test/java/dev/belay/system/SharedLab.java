@@ -14,8 +14,8 @@ import org.junit.platform.commons.support.AnnotationSupport;
 
 /**
  * Passes one lab (a cluster simulated on this machine) from test class to test class. JUnit applies
- * this extension to every class in the module: classes that share the lab run first, and the lab is
- * shut down before any other class starts.
+ * this extension to every class in the module. The classes that share the lab run first. The lab is
+ * shut down before the remaining classes run.
  */
 public final class SharedLab implements ClassOrderer, BeforeAllCallback {
     private static final ExtensionContext.Namespace NAMESPACE =

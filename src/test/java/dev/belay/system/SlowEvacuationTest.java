@@ -12,8 +12,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Checks that a server's shutdown waits until its VM has migrated away. A slow link simulates a
- * guest with a large amount of memory.
+ * Checks that a server's shutdown waits until its VM has migrated away. A slow link makes the
+ * migration take as long as it would for a guest with a lot of memory.
  */
 @Tag("failover")
 class SlowEvacuationTest {

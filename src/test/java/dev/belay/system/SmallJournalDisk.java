@@ -5,12 +5,13 @@ import java.io.IOException;
 
 /**
  * Puts a node's journal (its Raft log) on a small tmpfs that a test can fill up. The tmpfs exists
- * only in the node's mount namespace, so it disappears with the node's processes even if the test
- * fails.
+ * only in the node's mount namespace. The kernel removes that namespace when the node's processes
+ * exit, so even a failed test leaves no mount behind.
  */
 final class SmallJournalDisk implements AutoCloseable {
     private static final int SIZE_MIB = 48;
 
+    /** Runs scripts in which {@code $0} is the journal directory. */
     private final LabNodeDirectory journalDirectory;
 
     private SmallJournalDisk(LabNodeDirectory journalDirectory) {
@@ -41,8 +42,8 @@ final class SmallJournalDisk implements AutoCloseable {
     /** Moves the journal back to the node's regular disk. */
     @Override
     public void close() throws IOException, InterruptedException {
-        // Unmount lazily, because the killed process may still have files open, although it no
-        // longer writes.
+        // Unmount lazily, because the killed process may still have files open. This is safe,
+        // because the process no longer writes.
         journalDirectory.runWithNodeStopped(
                 """
                 rm -f $0/ballast

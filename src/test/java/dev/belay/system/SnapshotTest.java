@@ -24,6 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests snapshots, incremental backups and disk growth, with a real guest at each protection level.
+ * Some tests access a server's copies of mirrored disks directly, in the directory named "legs".
  */
 @Tag("backup")
 class SnapshotTest {
@@ -47,6 +48,7 @@ class SnapshotTest {
                 .forEach(vm -> cluster.deleteVm(vm.path("name").asText()));
     }
 
+    /** The VM is named after its protection level. */
     @ParameterizedTest
     @ValueSource(strings = {"restart", "component", "system"})
     void growsDiskAndRevertsToSnapshot(String level) throws IOException {
@@ -83,8 +85,8 @@ class SnapshotTest {
         runBelay("vm revert %s two --yes --wait", level);
         cluster.awaitReachable(guest);
         assertThat(guest.diskLineCount()).isEqualTo(2);
-        // Wait for protection only after the boot. While an emulated guest boots, its lockstep
-        // replica on the other server may crash and be replaced.
+        // Wait for protection only after the guest has booted. During an emulated boot, the
+        // lockstep secondary may crash and be replaced.
         awaitProtected(level);
         assertThat(Files.mismatch(diskCopy("alpha", level), diskCopy("bravo", level)))
                 .isEqualTo(-1);
@@ -243,6 +245,7 @@ class SnapshotTest {
                 .isEqualTo(-1);
     }
 
+    /** Adds a disk to the VM named "undo", and returns the API's warnings. */
     private String addExtraDisk() {
         var spec = (ObjectNode) cluster.vm("undo");
         spec.withArray("disks")
@@ -280,6 +283,7 @@ class SnapshotTest {
         return guest;
     }
 
+    /** Backs up the VM named "data", and returns the directory of the new backup. */
     private Path backUpDataVm(Path backupRoot) throws IOException {
         var json =
                 runBelay("vm backup data --to %s --keep 2 -o json", backupRoot)

@@ -10,9 +10,9 @@ import dev.belay.lab.Lab;
 import java.io.IOException;
 
 /**
- * A VM's QEMU process on a paused server. The test resumes only QEMU. Its watchdog, which would
- * otherwise kill it, stays paused. The kernel's packet filter is then all that keeps the guest's
- * output from reaching clients.
+ * The obsolete QEMU process that a failover leaves on a paused server. The test resumes QEMU, but
+ * not the watchdog process that would kill it. Only the kernel's packet filter then keeps the
+ * guest's output from reaching clients.
  */
 record StaleQemu(Lab lab, String vm, String server) {
     /**
@@ -41,8 +41,8 @@ record StaleQemu(Lab lab, String vm, String server) {
     }
 
     /**
-     * Counts the packets that the server's guests have exchanged, including those that the packet
-     * filter dropped.
+     * Counts the packets of the server's guests, including those that the packet filter dropped.
+     * For each tap, only the direction with fewer packets counts.
      */
     private long tapPacketCount() {
         var links = run("ip -n " + lab.namespace(server) + " -s -j link show type tun");

@@ -166,6 +166,11 @@ class SuitePlanTest {
                 .collect(Collectors.toSet());
     }
 
+    /**
+     * Reads a table. A row of {@code topics.txt} starts with the topic. A row of {@code smoke.txt}
+     * has the duration in seconds, the test's name, and a remark. For a test class, the remark
+     * starts with the number of tests.
+     */
     private static List<String[]> readRows(String file) throws IOException {
         return Files.readAllLines(Path.of(file)).stream()
                 .filter(line -> !line.isBlank() && !line.startsWith("#"))

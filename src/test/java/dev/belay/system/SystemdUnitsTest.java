@@ -32,7 +32,8 @@ class SystemdUnitsTest {
                         FIREWALL_UNIT,
                         ROOT.resolve("deployment/docker/belay-container.service"))) {
             var copy = directory.resolve(unit.getFileName());
-            // The referenced programs must exist, and not every machine has Docker.
+            // systemd-analyze requires the referenced programs to exist, but not every machine has
+            // Docker.
             Files.writeString(
                     copy,
                     Files.readString(unit)
@@ -44,6 +45,7 @@ class SystemdUnitsTest {
         assertThat(Script.run(command.toArray(String[]::new))).doesNotContain("belay-");
     }
 
+    /** The pattern "bly+" matches Belay's tap devices. */
     @Test
     void addsVmRulesToDockerFirewallOnlyOnce(@TempDir Path directory) throws IOException {
         Script.installFakeProgram(

@@ -9,8 +9,8 @@ import java.util.List;
 /** Inspects the TCP connections of another process. */
 final class TcpConnections {
     /**
-     * Reading a socket's options requires its file descriptor, so the script duplicates each
-     * descriptor with pidfd_open (434) and pidfd_getfd (438).
+     * Reading a socket's options requires its file descriptor, so this Perl script duplicates each
+     * descriptor with the system calls pidfd_open (434) and pidfd_getfd (438).
      */
     private static final String SCRIPT =
             """

@@ -13,10 +13,14 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests how {@code ./belay test} invokes Maven, and which results it keeps. A topic is a named
- * group of tests. A deep run ({@code --deep}) is a longer run that skips topics that have already
- * passed such a run. A fake script replaces Maven.
+ * group of tests. A deep run ({@code --deep}) takes longer, and skips the topics that passed an
+ * earlier deep run. A fake script replaces Maven.
  */
 class TestCommandTest {
+    /**
+     * Runs run.sh with stubs. The stub of {@code find_parts} prints the prerequisites that the
+     * tests need, such as "guest" and "browser".
+     */
     private static final String LAUNCHER =
             """
             set -euo pipefail

@@ -15,7 +15,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the upgrade from release 0.2.0 (data format 3). The recorded data includes a backup. */
+/**
+ * Tests that the current version starts from cluster data recorded with release 0.2.0 (data format
+ * 3). The recording includes a backup.
+ */
 @Tag("update")
 class ThirdReleaseDataTest extends ReleaseUpgradeTestBase {
     private static final Recording RECORDING = new Recording("0.2.0");

@@ -13,13 +13,16 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
- * Runs a VM in lockstep on two of three servers: a primary and a secondary. When either fails, the
+ * Tests a lockstep VM in a cluster of three servers. When the primary or the secondary fails, the
  * VM continues on the survivor, and Belay restores lockstep with the spare server. The client's TCP
  * connection must survive throughout.
  */
 @Tag("lockstep")
 class ThirdServerTest {
-    /** The short cool-down keeps servers that fail repeatedly out of quarantine. */
+    /**
+     * Belay quarantines a server that fails repeatedly, as the servers in these tests do. The short
+     * cool-down keeps them available.
+     */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension(
@@ -95,7 +98,8 @@ class ThirdServerTest {
         lockstepVm.assertUninterruptedWithWrites(
                 () -> LAB.lab().cutNetwork(partitionedServer, Lab.Direction.BOTH), survivor);
         awaitLockstepOn(survivor, spareServer);
-        // The replaced QEMU is only paused. It is killed once the partition heals.
+        // The old secondary's QEMU is only paused during the partition. It is killed once the
+        // partition heals.
         LAB.lab().healNetwork(partitionedServer);
         LockstepVmDriver.awaitKilled(replacedQemu);
     }

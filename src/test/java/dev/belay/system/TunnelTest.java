@@ -122,6 +122,10 @@ class TunnelTest {
         }
     }
 
+    /**
+     * Enables or disables encryption and waits for all nodes. The API reports a node as "closed" if
+     * the node rejects plaintext traffic.
+     */
     private static void setEncryption(String httpMethod, boolean expectEnabled) {
         var path = "/api/v1/cluster/encryption";
         assertThat(RawApi.call(LAB.lab(), httpMethod, path, "").status()).isEqualTo(200);
@@ -137,7 +141,10 @@ class TunnelTest {
                                 }));
     }
 
-    /** systemd-networkd deletes routing rules that it does not manage. */
+    /**
+     * The rule can vanish in production, because systemd-networkd deletes routing rules that it
+     * does not manage.
+     */
     @Test
     void restoresDeletedRoutingRule() throws IOException {
         var node = cluster.lab().servers().getFirst();

@@ -58,8 +58,8 @@ class UefiTest {
                 .until(() -> cluster.vm("modern").path("state").asText().equals("Lockstep"));
         assertThat(call("DELETE", DRIVE_PATH, "").errorText()).contains("in lockstep");
 
-        // The other server's console log begins only when lockstep replication starts. A match
-        // after the failover therefore cannot come from earlier output.
+        // The secondary's console log begins when lockstep starts, so it lacks the earlier ISO
+        // dumps. A dump in that log must come from a read after the failover.
         var primaryServer = cluster.serverOf("modern");
         LAB.lab().cutPower(primaryServer);
         await().atMost(ClusterDriver.TIMEOUT)

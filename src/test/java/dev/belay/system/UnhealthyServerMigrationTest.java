@@ -31,6 +31,9 @@ class UnhealthyServerMigrationTest {
                 .orElse("");
     }
 
+    /**
+     * The guest numbers its replies, so the last number must equal the count of received replies.
+     */
     @Test
     @Tag("smoke")
     void vmMigratesWhenServerLosesUplink() {

@@ -18,9 +18,10 @@ import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs {@code belay update} on one node at a time, first from the last release to this build and
- * then back. Meanwhile, clients use one VM at each protection level. {@code PackageTest} runs the
- * same update on a single node with the real package.
+ * Runs {@code belay update} on one node at a time, first from the previous release to this build
+ * and then back. Meanwhile, clients keep sending requests to three VMs, each named after its
+ * protection level. {@code PackageTest} runs the same update on a single node with the real
+ * package.
  */
 @Tag("update")
 class UpdateTest {
@@ -50,8 +51,7 @@ class UpdateTest {
 
     @Test
     void updateAndRollbackCauseNoRebootOrBrokenConnection() throws IOException {
-        cluster.finishUpdate(); // Advances to the newest cluster version that the last release
-        // supports.
+        cluster.finishUpdate(); // Start from the newest cluster version that the previous release supports.
         var guests = new LinkedHashMap<String, GuestClient>();
         var bootIds = new LinkedHashMap<String, Optional<String>>();
         var steadyClients = new LinkedHashMap<String, SteadyClient>();
@@ -93,8 +93,8 @@ class UpdateTest {
     }
 
     /**
-     * Runs the command in the node's network namespace, like an operator who is logged in to the
-     * node.
+     * Runs {@code belay update} in the node's network namespace, like an operator who is logged in
+     * to the node.
      */
     private String updateNode(String node, List<String> args) throws IOException {
         var nodeDirectory = LAB.lab().configFile(node).getParent();

@@ -31,6 +31,7 @@ class UplinkLossTest {
     /** Allows for delays on a busy machine. */
     private static final Duration MAX_STALL = Duration.ofSeconds(10);
 
+    /** Shortens the time for which a restored uplink must work before it is used again. */
     @RegisterExtension
     static final LabExtension LAB =
             new LabExtension("uplink", Map.of("BELAY_TRUST_UPLINK_AFTER", "3s"));
@@ -84,7 +85,6 @@ class UplinkLossTest {
         cluster.deleteVm(VM);
     }
 
-    /** A lockstep VM already runs on both servers, so the secondary can take over. */
     @Test
     void lockstepVmSwitchesToServerWithWorkingUplink() {
         try (var lockstepVm = LockstepVmDriver.create(LAB.lab())) {
@@ -92,7 +92,7 @@ class UplinkLossTest {
             lockstepVm.assertUninterruptedWithWrites(
                     () -> setCarrier(primary, false), cluster.otherServer(primary));
         }
-        // Restore the uplink first, because API requests also use the client network.
+        // Restore the uplink first, because the API request that deletes the VM needs it.
         restoreUplinks();
         cluster.deleteVm(LockstepVmDriver.VM);
     }

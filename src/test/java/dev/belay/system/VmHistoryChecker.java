@@ -39,7 +39,6 @@ final class VmHistoryChecker implements AutoCloseable {
     private final List<Long> acknowledgedLineNumbers = new ArrayList<>();
     private volatile boolean closed;
 
-    /** The guest's reply to a probe. */
     private record ProbeReply(
             String bootId, String location, long sentNanos, long receivedNanos) {}
 
@@ -51,8 +50,8 @@ final class VmHistoryChecker implements AutoCloseable {
     }
 
     /**
-     * Starts the observers. The writer runs only if the disk is shared, because a failover
-     * recreates other disks.
+     * Starts the observers. The writer runs only if the disk is shared. Any other disk is recreated
+     * by a failover and loses the written lines.
      */
     static VmHistoryChecker start(Lab lab, String vm, GuestClient guest, TestVm.Disk disk) {
         var checker = new VmHistoryChecker(lab, vm, guest);
@@ -131,7 +130,7 @@ final class VmHistoryChecker implements AutoCloseable {
     }
 
     /**
-     * Waits for a new reply at every location except powered-off servers, where an earlier reply is
+     * Waits for a new reply at every location. For a powered-off server, any earlier reply is
      * sufficient.
      */
     private void awaitRepliesAtAllLocations() {
@@ -173,8 +172,8 @@ final class VmHistoryChecker implements AutoCloseable {
     }
 
     /**
-     * Finds cases in which an old boot of the guest still served new requests after a newer boot
-     * had replied.
+     * Finds proof that two boots of the guest ran at once: a probe was sent after the newer boot
+     * had replied, yet the older boot answered it.
      */
     private List<String> findOverlappingBoots() {
         Map<String, List<ProbeReply>> byBoot = new LinkedHashMap<>();

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 class WhatNextScriptTest {
     @Test
     void printsPendingNodesAndThenNextSteps(@TempDir Path directory) throws IOException {
-        // The second node becomes ready on the second health check.
+        // The second node fails only its first health check, because mkdir succeeds only once.
         Script.installFakeProgram(
                 directory,
                 "health",

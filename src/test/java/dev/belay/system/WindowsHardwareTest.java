@@ -94,8 +94,8 @@ class WindowsHardwareTest {
                 .isEqualTo(restoredVm.path("generationId").asText())
                 .isNotEqualTo(originalVm.path("generationId").asText());
 
-        // Belay must restart a VM whose TPM emulator has crashed, because the VM can then neither
-        // migrate nor unseal secrets.
+        // Without its TPM emulator, a VM can neither migrate nor unseal secrets. Belay must
+        // therefore restart the VM if the emulator crashes.
         tpm().sealNewSecret();
         awaitTpmStateSaved();
         long epoch = cluster.epoch(VM);
@@ -156,8 +156,9 @@ class WindowsHardwareTest {
     }
 
     /**
-     * Waits until the TPM state files on both servers contain the latest secret, which they store
-     * in plaintext. The wait is needed because the TPM responds before its state is replicated.
+     * Waits until the latest secret has reached each server's copy of the TPM state disk. The TPM
+     * responds before that has happened. A fully written disk contains the secret twice, because it
+     * holds two plaintext copies of the TPM state.
      */
     private void awaitTpmStateSaved() {
         for (var server : LAB.lab().servers()) {
@@ -172,6 +173,10 @@ class WindowsHardwareTest {
         }
     }
 
+    /**
+     * Returns the swtpm process. A process with a {@code --deadline} argument is only the watchdog
+     * of swtpm.
+     */
     private ProcessHandle tpmEmulator() {
         return LAB.lab().processIds(cluster.serverOf(VM)).stream()
                 .flatMap(pid -> ProcessHandle.of(pid).stream())

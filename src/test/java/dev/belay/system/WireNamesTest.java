@@ -37,15 +37,18 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Compares every name that other nodes, stored data or clients depend on with a golden list. The
- * list has no other Java names, so a safe rename leaves it unchanged.
+ * Checks all externally visible names against a golden list. These are the names that other nodes,
+ * stored data or clients depend on. Renaming an internal Java name does not change the list.
  *
- * <p>Components are listed in serialized order, each as {@code name@declaredPosition}.
+ * <p>Record components are listed in serialized order, each as {@code name@declaredPosition}.
  */
 class WireNamesTest {
     private static final Path GOLDEN_FILE = Path.of("resources/wire-names.txt");
 
-    /** Their type names are stored in audit events, and in the event that ends a replica. */
+    /**
+     * The type names of these inputs are stored in audit events, and in the event that ends a
+     * replica.
+     */
     private static final List<Class<?>> INPUTS =
             List.of(
                     VmInput.class,
@@ -62,7 +65,7 @@ class WireNamesTest {
     private final KryoNames kryo = new KryoNames();
     private final List<String> lines = new ArrayList<>();
 
-    /** Maps the labels in the list back to classes, for whoever reads a failure. */
+    /** Maps the labels in the list back to classes, to help diagnose a failure. */
     private final Set<String> legend = new TreeSet<>();
 
     @Test
@@ -142,7 +145,9 @@ class WireNamesTest {
     }
 
     private void addRecordStringForms() throws ReflectiveOperationException {
-        // Voters store the text of a refused guard, and their states must be identical.
+        // When a guard (a write's precondition) fails, each Raft voter stores the guard's text
+        // form. If that text changed, voters that run different releases would end up with
+        // different state.
         for (var type : JsonNames.implementations(JournalGuard.class).toList()) {
             var guard =
                     type.getConstructor(ServerName.class, Incarnation.class)
@@ -150,14 +155,14 @@ class WireNamesTest {
             lines.add("text " + ((JournalGuard) guard).wireText());
             addToLegend("type", type, "guard");
         }
-        // Hashed into the names of the files that record passed self-tests.
+        // This text is hashed into the names of the files that record successful self-tests.
         lines.add("text " + new QemuBuild(Path.of("qemu"), 1, 2));
     }
 
     private void addClusterNames() {
         // Pekko compares the downing provider when a node joins.
         lines.add("class " + QuickSplitBrainResolver.class.getName());
-        // The command line recognizes a node's process by its main class.
+        // The CLI recognizes a node's process by its main class.
         lines.add("class " + Main.class.getName());
         lines.add("serializer " + KryoSerializer.IDENTIFIER);
         Singletons.ALL.forEach(singleton -> lines.add("entity " + singleton.persistenceId()));

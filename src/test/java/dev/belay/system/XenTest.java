@@ -25,9 +25,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests failover in a cluster of two emulated Xen hosts and a witness (a node that runs no VMs).
- * The shared storage has no file locks, so the disk is safe only if Belay stops the old guest
- * before it starts the new guest.
+ * Tests failover in a cluster of two emulated Xen hosts and a witness. The shared storage has no
+ * file locks, so the disk is safe only if Belay stops the old guest before it starts the new guest.
  */
 @Tag("xen")
 @Timeout(value = 60, unit = TimeUnit.MINUTES)
@@ -37,9 +36,9 @@ class XenTest {
     private static final List<String> SERVERS = NODES.subList(1, 3);
 
     /**
-     * A JVM runs about fifty times slower on an emulated Xen host. The two servers therefore have
-     * long timeouts and are not Raft voters. Periodic messages are sent rarely, because they would
-     * otherwise queue up without bound.
+     * A JVM runs about fifty times slower on an emulated Xen host. To tolerate that, the two
+     * servers have long timeouts and are not Raft voters. Periodic messages have long intervals, so
+     * that the slow servers can keep up with them.
      */
     private static final String CONFIG =
             """

@@ -89,6 +89,7 @@ final class BareColo implements AutoCloseable, QmpListener {
     private final QmpClient primary;
     private long checkpointStartNanos;
     private long checkpointCount;
+    /** Counts the checkpoints that began before 85% of the regular interval had elapsed. */
     private long earlyCheckpointCount;
     private long pausedNanos;
 
@@ -124,6 +125,10 @@ final class BareColo implements AutoCloseable, QmpListener {
         }
     }
 
+    /**
+     * Starts a QEMU process.
+     * @param name "a" for the primary, or "b" for the secondary
+     */
     private QmpClient startQemu(String name, String options) throws IOException {
         var command =
                 new ArrayList<>(
@@ -193,8 +198,8 @@ final class BareColo implements AutoCloseable, QmpListener {
     }
 
     /**
-     * Returns the checkpoint totals so far. This method fails if lockstep has ended, because the
-     * benchmark results would then be too optimistic.
+     * Returns the checkpoint totals so far, or throws if lockstep has ended. A guest runs faster
+     * without lockstep, which would distort the benchmark.
      */
     CheckpointTotals checkpointTotals() {
         if (!executeQmp(primary, "query-migrate", QmpClient.arguments())
@@ -214,6 +219,9 @@ final class BareColo implements AutoCloseable, QmpListener {
         }
     }
 
+    /**
+     * Counts checkpoints. QEMU sends STOP at the start of each checkpoint, and RESUME at its end.
+     */
     @Override
     public synchronized void onEvent(String name, JsonNode data) {
         long now = System.nanoTime();
@@ -229,7 +237,7 @@ final class BareColo implements AutoCloseable, QmpListener {
 
     @Override
     public void onClose(String reason) {
-        // The next command fails and reports the closed connection.
+        // No action is needed, because the next command fails and reports the closed connection.
     }
 
     private static void runMonitorCommands(QmpClient qemu, String lines) {

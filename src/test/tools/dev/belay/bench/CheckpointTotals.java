@@ -3,19 +3,20 @@ package dev.belay.bench;
 import dev.belay.lab.LabException;
 
 /**
- * A lockstep VM's checkpoint counters over a period of time. A lockstep VM runs on a primary and a
- * secondary server at once. A checkpoint briefly pauses it to copy its state to the secondary.
- *
- * @param elapsedSeconds the length of the period; in a single reading, the time of that reading
- * @param earlyCount the number of checkpoints that happened early because the two instances' output
- *     differed
+ * A lockstep VM's checkpoint counters over a period of time. A checkpoint briefly pauses the
+ * primary to copy its state to the secondary.
+ * @param earlyCount the number of checkpoints that happened early because the output of the primary
+ * and the secondary differed
  * @param intervalMillis the checkpoint interval at the end of the period
  */
 record CheckpointTotals(
         double elapsedSeconds, long count, long earlyCount, long pausedMillis, long intervalMillis) {
     private static final int MIN_INTERVAL_TO_PAUSE_RATIO = 3;
 
-    /** Returns the primary's totals since the VM entered lockstep. */
+    /**
+     * Returns the primary's totals since the VM entered lockstep. Their {@code elapsedSeconds} has
+     * an arbitrary origin, so it is meaningful only after {@link #minus}.
+     */
     static CheckpointTotals read(LockstepTestbed testbed) {
         var statistics = testbed.vmJson().path("lockstep");
         if (!statistics.isObject()) {

@@ -8,10 +8,6 @@ import java.util.stream.Stream;
 final class ColumnFormatter {
     private ColumnFormatter() {}
 
-    /**
-     * Formats a table. The first {@code leftAlignedCount} columns are left-aligned, and the
-     * others are right-aligned.
-     */
     static String formatTable(
             int leftAlignedCount, List<String> header, List<List<String>> rows) {
         var allRows = Stream.concat(Stream.of(header), rows.stream()).toList();
@@ -33,7 +29,6 @@ final class ColumnFormatter {
         return text.toString();
     }
 
-    /** Formats a number with up to two decimal places. Larger numbers get fewer places. */
     static String formatNumber(double value) {
         return String.format(
                 Locale.ROOT, value >= 100 ? "%.0f" : value >= 10 ? "%.1f" : "%.2f", value);

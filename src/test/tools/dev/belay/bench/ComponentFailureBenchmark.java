@@ -10,8 +10,9 @@ import java.util.stream.Stream;
 
 /**
  * Measures the delay that a VM's clients see when a server's disk or network uplink fails. The VM
- * has protection level COMPONENT, so it should survive these faults with the help of a second
- * server that mirrors its disk. {@link MetricLabels} rewords the metric names for display.
+ * has protection level COMPONENT, so it should survive these faults by using the second server,
+ * which mirrors its disk. The terse metric names are only keys; {@link MetricLabels} maps them to
+ * readable labels.
  */
 final class ComponentFailureBenchmark {
     private static final double DISK_ERROR_TARGET_MILLIS = 100;

@@ -36,11 +36,9 @@ final class ConnectionProber implements AutoCloseable {
     }
 
     /**
-     * Returns when service resumed, which is the end of the longest gap between replies. The result
-     * is empty until a reply has arrived after {@code injectionEnd}.
-     *
+     * Returns the time at which service resumed: the end of the longest gap between replies. The
+     * result is empty until a reply has arrived after {@code injectionEnd}.
      * @param injectionStart when the injection of the fault began
-     * @param injectionEnd when the injection was complete
      */
     OptionalLong recoveredAt(long injectionStart, long injectionEnd) {
         var times =

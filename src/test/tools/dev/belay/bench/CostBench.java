@@ -12,8 +12,8 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * The command {@code belay bench cost}. It measures the overhead of lockstep (running a VM on two
- * servers at once) or of cluster encryption.
+ * The command {@code belay bench cost}. It measures the overhead of lockstep or of cluster
+ * encryption.
  */
 @Command(
         name = "cost",

@@ -71,7 +71,7 @@ final class DiskBench implements Callable<Integer> {
                 selectedPart.matches("|io|resync|holes|heap"),
                 "--only must be io, resync, holes or heap");
         require(Files.isDirectory(directory), "--dir must be an existing directory");
-        // The log goes to standard output, where it would break the JSON.
+        // Disable logging, because log lines would be mixed into the JSON on standard output.
         System.setProperty("belay.log.level", "OFF");
         var progress = new TimedProgress(System.err);
         var out = spec.commandLine().getOut();

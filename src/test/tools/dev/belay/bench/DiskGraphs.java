@@ -96,6 +96,10 @@ final class DiskGraphs implements AutoCloseable {
         }
     }
 
+    /**
+     * Returns the program that a BELAY_* variable names. BELAY_QSD is the storage daemon, and
+     * BELAY_LEASH is the watchdog.
+     */
     static Path programFromEnv(String name) {
         return Path.of(System.getenv("BELAY_" + name));
     }
@@ -130,8 +134,8 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     /**
-     * Fills the file with data. To fragment the file, this method writes it in random order, as a
-     * guest fills a thin-provisioned disk, and leaves a few holes.
+     * Fills the file with data. If {@code fragmented} is set, this method imitates a guest on a
+     * thin-provisioned disk: it writes the chunks in random order and leaves a few holes.
      */
     private static void fill(Path file, boolean fragmented) throws IOException {
         int chunkCount = SIZE_MIB * (1024 * 1024 / CHUNK_BYTES);
@@ -234,10 +238,8 @@ final class DiskGraphs implements AutoCloseable {
     }
 
     /**
-     * Measures checksum throughput.
-     *
-     * @param useCurrentAlgorithm if false, uses the algorithm of Belay 0.2.0, which is MD5 without
-     *     read-ahead
+     * Measures checksum throughput. In {@code DiskChecksums}, an even hash key selects the current
+     * algorithm. An odd key selects the algorithm of Belay 0.2.0 (MD5 without read-ahead).
      */
     double checksumMibPerSecond(boolean useCurrentAlgorithm) throws IOException {
         renewLease();

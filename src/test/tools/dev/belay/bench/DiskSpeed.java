@@ -14,10 +14,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Runs {@code qemu-img bench} on each disk configuration of {@link DiskGraphs}, and holds the
- * results. Every round measures all configurations, so that a change in the machine's load affects
- * them equally.
- *
+ * Runs {@code qemu-img bench} on each QEMU block graph in {@link DiskGraphs}, and holds the
+ * results. The graphs are measured in turn over several rounds, so that other activity on the
+ * machine affects all graphs about equally.
  * @param notes the extent count and checksum throughput of each test file
  */
 record DiskSpeed(List<Row> rows, List<String> notes) {
@@ -25,12 +24,15 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
     private static final int MIN_REQUESTS = 50;
 
     /**
-     * The stride between requests is a prime number of blocks, so that the requests cover the whole
-     * disk.
+     * Requests wrap around at the end of the disk. Their stride is a prime number of blocks, so
+     * that each pass hits different blocks.
      */
     private static final String SCATTERED_4K_OPTIONS = "-s 4k -S " + 4096 * 40507;
 
-    /** The read loads must run first, because the write loads fill the holes in the test file. */
+    /**
+     * The read workloads must run first, while the test file still has its holes. The write
+     * workloads fill those holes.
+     */
     private static final List<Workload> WORKLOADS =
             List.of(
                     new Workload("4K read QD1", SCATTERED_4K_OPTIONS + " -d 1"),
@@ -48,8 +50,8 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
     record Workload(String name, String options) {}
 
     /**
-     * The result for one load.
-     *
+     * The result for one workload.
+     * @param load the workload's name
      * @param ratio the IOPS relative to plain QEMU
      * @param cpuMicros the CPU time per request
      */
@@ -100,6 +102,10 @@ record DiskSpeed(List<Row> rows, List<String> notes) {
         return result;
     }
 
+    /**
+     * Adds one cell to each row. A run with a single request measures the startup overhead, which
+     * is subtracted from the CPU time.
+     */
     private static void measureWorkload(DiskGraphs graphs, Workload workload, int roundCount, List<Row> rows) {
         var images = List.copyOf(graphs.imageArguments().values());
         var overheadSamples = images.stream().map(image -> run(graphs, image, workload, 1)).toList();

@@ -20,9 +20,9 @@ import java.util.concurrent.atomic.AtomicLong;
  * Detects lost or duplicated disk writes during faults. This client appends lines to a file in the
  * guest, one at a time over a single connection. It must be the file's only writer.
  *
- * <p>The guest acknowledges each line with its line number, so a lost or duplicated line shifts all
- * later numbers. A loss at the very end shifts nothing, so {@link #verify} also checks the whole
- * file. Call it after restarting the guest, so that the file is read from disk.
+ * <p>The guest acknowledges each line with its line number. A lost or duplicated line shows up as a
+ * shift in all later numbers. To detect the loss of the final line too, {@link #verify} checks the
+ * whole file. Restart the guest before calling {@link #verify}, so that the file is read from disk.
  */
 final class DiskWriteClient implements AutoCloseable {
     private static final int PORT = 8;
@@ -89,8 +89,8 @@ final class DiskWriteClient implements AutoCloseable {
 
     private static String request(Socket socket, String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
-        // Creating a buffered reader for each request is safe, because at most one reply is in
-        // flight.
+        // A new buffered reader for each request loses no data. At most one reply is in flight, so
+        // the reader cannot buffer part of a later reply.
         var in =
                 new BufferedReader(
                         new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
@@ -126,7 +126,6 @@ final class DiskWriteClient implements AutoCloseable {
         maxLatencyNanos.set(0);
     }
 
-    /** Returns the error that stopped the writer, if any. */
     Optional<String> failure() {
         return failure;
     }
@@ -136,8 +135,8 @@ final class DiskWriteClient implements AutoCloseable {
     }
 
     /**
-     * Compares the acknowledged lines with the guest's file.
-     *
+     * Compares the acknowledged lines with the guest's file. The guest replies to "?" with the
+     * file's line count and checksum.
      * @throws LabException if the guest cannot be queried
      */
     LineCounts verify() {
@@ -169,6 +168,10 @@ final class DiskWriteClient implements AutoCloseable {
             pendingLine = "";
         }
 
+        /**
+         * Counts a positive {@code excessLines} as duplicated lines, and a negative value as lost
+         * lines.
+         */
         private void addToCounts(long acknowledged, long excessLines) {
             lineCounts =
                     lineCounts.plus(

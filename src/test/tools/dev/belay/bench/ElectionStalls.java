@@ -22,13 +22,9 @@ public final class ElectionStalls {
 
     /**
      * The measurements for one leader failure.
-     *
-     * @param maxRenewalLatency the longest latency of a lease renewal
-     * @param maxWriteLatency the longest latency of a write
-     * @param medianFsyncLatency the median fsync latency of the host's disk
      * @param longestHostWait the longest wait for a CPU or the disk on the host
-     * @param isHostResponsive whether {@code medianFsyncLatency} and {@code longestHostWait} were within the limits
-     *     that Belay assumes
+     * @param isHostResponsive whether the host's fsync latency and longest wait were within the
+     * limits that Belay assumes
      */
     public record Stall(
             LeaderFault fault,

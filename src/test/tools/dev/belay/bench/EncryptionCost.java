@@ -12,6 +12,7 @@ import java.util.List;
  * and after encryption is enabled. In the metric names, "readable" means unencrypted.
  */
 final class EncryptionCost {
+    /** Reports "closed" once all nodes have switched to encrypted traffic. */
     private static final String ENCRYPTION_PATH = "/api/v1/cluster/encryption";
     private static final Duration SETTLE_TIME = Duration.ofSeconds(3);
     private static final double NANOS_PER_MILLI = 1e6;
@@ -21,13 +22,12 @@ final class EncryptionCost {
     private final LabOptions.ProgressListener progress;
 
     /**
-     * The results with or without encryption, in milliseconds.
-     *
+     * The results of one phase (unencrypted or encrypted), in milliseconds.
      * @param writeLatencies the latencies of writes to a mirrored disk
      * @param checkpointPauses for each run, the average time that the VM is paused to copy its
-     *     state to the second server
+     * state to the secondary
      * @param failoverStalls for each run, a client's longest wait after the primary server loses
-     *     power
+     * power
      */
     private record Costs(
             List<Double> writeLatencies,

@@ -17,13 +17,12 @@ import java.util.stream.Stream;
 /**
  * Writes test files in the snapshot formats of VMware ESXi, which qemu-img can read but not create.
  * Both formats store data in units called grains, and locate them through a directory of grain
- * tables.
+ * tables. For the magic numbers and header offsets, see QEMU's block/vmdk.c.
  */
 public enum EsxiSnapshot {
     VMFS_SPARSE("vmfsSparse", 512, Integer.BYTES),
     SE_SPARSE("seSparse", 4096, Long.BYTES);
 
-    /** The size in bytes of each changed block. */
     public static final int BLOCK_BYTES = 4096;
 
     private static final int SECTOR_BYTES = 512;

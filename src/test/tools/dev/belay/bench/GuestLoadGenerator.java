@@ -87,7 +87,7 @@ final class GuestLoadGenerator {
         }
     }
 
-    /** Returns the latencies of a single client, in ms. */
+    /** Measures a single client that pauses between requests. */
     static List<Double> measureLatenciesMillis(String address, ReplyKind replyKind, Duration duration) {
         var latencies = new ArrayList<Double>();
         try (var connection = new Connection(address, replyKind)) {

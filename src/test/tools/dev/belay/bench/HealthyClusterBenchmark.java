@@ -54,8 +54,9 @@ final class HealthyClusterBenchmark {
 
     private static double cpuSeconds(long pid) {
         var stat = readFile("/proc/" + pid + "/stat");
-        // Skip the first two fields, because the second (the program name in parentheses) may
-        // contain spaces. User time and system time are fields 14 and 15 in proc(5).
+        // Field 2 is the program name, which may contain spaces. Split only the text that follows
+        // it. Indexes 11 and 12 then hold the user time and the system time (fields 14 and 15 in
+        // proc(5)).
         var fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
         return (Long.parseLong(fields[11]) + Long.parseLong(fields[12])) / CPU_TICKS_PER_SECOND;
     }
@@ -78,10 +79,7 @@ final class HealthyClusterBenchmark {
         }
     }
 
-    /**
-     * Counts how often high CPU load makes the cluster mistake a healthy server for a failed one
-     * and fence (exclude) it.
-     */
+    /** Counts how often the cluster fences a healthy server because of high CPU load. */
     static List<Metric> measureUnderLoad(Benchmark.Plan plan) {
         try (var testbed = RestartTestbed.start(RestartTestbed.options(), plan.progress())) {
             testbed.createVm();
@@ -123,7 +121,8 @@ final class HealthyClusterBenchmark {
     }
 
     /**
-     * Starts a busy loop in its own session. It exits on a timer, in case the benchmark is killed.
+     * Starts a busy loop in its own session. The loop has a time limit, so that it exits even if
+     * the benchmark is killed.
      */
     private static Process startBusyLoop(Duration duration) {
         try {

@@ -30,8 +30,6 @@ final class HostLatencyMonitor implements AutoCloseable {
 
     /**
      * The host's latency over a period.
-     *
-     * @param medianFsync the median fsync latency
      * @param longestWait the longest wait for a CPU or the disk
      */
     record Latency(Duration medianFsync, Duration longestWait) {

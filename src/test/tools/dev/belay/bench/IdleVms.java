@@ -28,6 +28,7 @@ record IdleVms(Lab lab) {
         lab.createVm(name, _ -> spec);
     }
 
+    /** A server keeps its disk copies in the directory {@code legs}. */
     Path diskFile(String server, String vm) {
         return lab.disksDirectory(server).resolve("legs").resolve(vm).resolve("data.raw");
     }

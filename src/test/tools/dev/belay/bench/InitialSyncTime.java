@@ -39,6 +39,10 @@ record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double spa
         }
     }
 
+    /**
+     * Keeps the mirror server in maintenance while the disk is filled, so that the sync starts only
+     * afterward.
+     */
     private static double measureSyncSeconds(Lab lab, String vm, int strideBytes)
             throws IOException {
         var vms = new IdleVms(lab);
@@ -63,7 +67,7 @@ record InitialSyncTime(double denseSeconds, @WireName("holesSeconds") double spa
     }
 
     /**
-     * Writes the VM's disk file directly, because creating it from an image would fill the holes.
+     * Writes the VM's disk file directly, because a disk created from an image would have no holes.
      */
     private static void writeBlocks(Path disk, int strideBytes) throws IOException {
         var block = new byte[BLOCK_BYTES];

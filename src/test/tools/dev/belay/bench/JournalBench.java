@@ -56,9 +56,8 @@ public final class JournalBench {
 
     /**
      * The results of one run.
-     *
      * @param writes the latencies of sequential writes submitted on a follower
-     * @param fsync the latencies of appending the same number of bytes to a file and syncing it
+     * @param fsync the latencies of appending one event's bytes to a plain file and calling fsync
      */
     public record Report(int voterCount, int eventCount, Latencies writes, Latencies fsync) {}
 
@@ -138,7 +137,6 @@ public final class JournalBench {
 
     private record PersistEvent(String event, ActorRef<Done> replyTo) {}
 
-    /** A minimal entity that persists each event it receives. */
     private static final class Writer extends EventSourcedBehavior<PersistEvent, String, Integer> {
         private Writer() {
             super(PersistenceId.of("vm", "journal-bench"));
@@ -198,10 +196,6 @@ public final class JournalBench {
         }
     }
 
-    /**
-     * Measures how long it takes to append one event's worth of bytes to a file in the directory
-     * and fsync it.
-     */
     static List<Double> measureFsyncMillis(Path directory) {
         var file = directory.resolve("fsync-" + ProcessHandle.current().pid());
         try {

@@ -18,9 +18,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Measures how much lockstep slows down a guest's clients. In lockstep, the guest runs on two
- * servers and is paused for a checkpoint at regular intervals. For each checkpoint interval, the
- * benchmark sends the same requests first in lockstep and then without it.
+ * Measures how much lockstep slows down a guest's clients. Lockstep pauses the guest for a
+ * checkpoint at regular intervals, and whenever the output of its two replicas differs. For each
+ * checkpoint interval and each {@link ReplyKind}, the benchmark sends the same requests first in
+ * lockstep and then without it.
  */
 final class LockstepCost {
     private static final Duration WARM_UP = Duration.ofSeconds(1);
@@ -95,6 +96,7 @@ final class LockstepCost {
         return new LockstepCostReport(benchmark.rows, benchmark.failureCount);
     }
 
+    /** Measures QEMU's lockstep (COLO) without Belay, as a baseline. */
     private void measureBareQemu() {
         plan.progress().report("baseline: bare QEMU");
         var boot =
@@ -133,8 +135,8 @@ final class LockstepCost {
     }
 
     /**
-     * Starts a cluster and takes intervals from the list until the list is empty or a measurement
-     * fails. The failed interval is removed too.
+     * Starts a cluster and measures the intervals until none is left or a measurement fails. Each
+     * attempted interval is removed from the list, even if it failed.
      */
     private void measureUntilFailure(List<Interval> remainingIntervals) {
         try (var testbed = LockstepTestbed.start("RESTART", plan.progress())) {
@@ -208,8 +210,8 @@ final class LockstepCost {
     }
 
     /**
-     * Sets the interval on the VM's server. This restarts the node process, because it reads its
-     * settings only at startup.
+     * Sets the interval on the VM's server, and restarts the node process, which reads its settings
+     * only at startup.
      */
     private void applyInterval(
             LockstepTestbed testbed, Interval interval, Map<String, NodeConfig> configsByServer)

@@ -9,9 +9,8 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * Formats the results of {@link LockstepCost} as a table or as JSON. The output labels each result
+ * Formats the results of {@link LockstepCost} as a table or as JSON. The report labels each result
  * with a protection level: SYSTEM for lockstep, and RESTART for a VM that runs on one server.
- *
  * @param failureCount the number of checkpoint intervals that could not be measured
  */
 record LockstepCostReport(List<Row> rows, int failureCount) {
@@ -26,12 +25,7 @@ record LockstepCostReport(List<Row> rows, int failureCount) {
                     "PAUSE",
                     "EARLY");
 
-    /**
-     * Measurements taken by clients.
-     *
-     * @param latenciesMillis the latency of each reply, in milliseconds
-     * @param repliesPerSecond the throughput of each run, in replies per second
-     */
+    /** The clients' measurements: the latency of each reply and the throughput of each run. */
     record Sample(List<Double> latenciesMillis, List<Double> repliesPerSecond) {
         private Sample merge(Sample other) {
             return new Sample(
@@ -39,7 +33,11 @@ record LockstepCostReport(List<Row> rows, int failureCount) {
         }
     }
 
-    /** The results for one checkpoint interval and one kind of guest output. */
+    /**
+     * The results for one checkpoint interval and one kind of reply from the guest. A checkpoint is
+     * "early" if it was forced because the primary and the secondary produced different output.
+     * @param interval a fixed interval, or "governed" if Belay adjusts the interval automatically
+     */
     record Row(
             ReplyKind replyKind,
             String interval,
@@ -113,7 +111,7 @@ record LockstepCostReport(List<Row> rows, int failureCount) {
         }
     }
 
-    /** Merges rows that have the same interval and output. */
+    /** Merges rows that have the same interval and reply kind. */
     LockstepCostReport {
         var merged = new LinkedHashMap<String, Row>();
         rows.stream()
@@ -131,7 +129,6 @@ record LockstepCostReport(List<Row> rows, int failureCount) {
         return MetricFormatter.json(rows.stream().flatMap(Row::metrics).toList());
     }
 
-    /** Formats both values and their ratio. */
     static String formatComparison(double baseline, double measured) {
         return "%s : %s (%s)"
                 .formatted(

@@ -15,9 +15,9 @@ import java.util.OptionalDouble;
 import java.util.function.Function;
 
 /**
- * Measures the interruption that clients see when a lockstep VM fails over. Such a VM runs on a
- * primary and a secondary server at once. If a run fails, the benchmark keeps the earlier results
- * and continues in a new cluster. {@link MetricLabels} rewords the metric names for display.
+ * Measures the interruption that clients see when a lockstep VM fails over. If a run fails, the
+ * benchmark keeps the earlier results and continues in a new cluster. The terse metric names in
+ * this class are only keys; {@link MetricLabels} maps them to readable labels.
  */
 final class LockstepFailoverBenchmark {
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
@@ -44,13 +44,14 @@ final class LockstepFailoverBenchmark {
     private long unverifiedDiskLines;
 
     /**
-     * The durations measured in one failover, in milliseconds. {@link LockstepFault.Targets}
-     * describes the first three.
-     *
+     * The durations measured in one failover, in milliseconds.
+     * @param takeover the time until the new primary serves clients
+     * @param newConnection the time until a new connection gets a reply
+     * @param existingConnection the longest wait on an existing connection
      * @param resync the time to restore lockstep
-     * @param resyncStall a client's longest wait while lockstep is restored
-     * @param decision how long the cluster took to decide on the failover, or empty if the
-     *     deciding node failed too
+     * @param resyncStall a client's longest wait during the resync
+     * @param decision how long the cluster took to decide on the failover, or empty if the deciding
+     * node failed too
      */
     private record Run(
             double takeover,
@@ -215,8 +216,8 @@ final class LockstepFailoverBenchmark {
     }
 
     /**
-     * Waits until lockstep is stable and the Raft leader is where this scenario requires it.
-     * Returns the primary server.
+     * Waits until lockstep is stable, and returns the primary's server. That server is the Raft
+     * leader if and only if {@code primaryIsLeader} is set.
      */
     private String awaitStablePrimary(LockstepTestbed testbed) {
         for (int attempt = 0; attempt < MAX_LEADER_ATTEMPTS; attempt++) {
@@ -356,7 +357,6 @@ final class LockstepFailoverBenchmark {
                 : OptionalDouble.empty();
     }
 
-    /** Returns a missing JSON node if no step matches. */
     private static JsonNode findStep(JsonNode report, String prefix) {
         for (var step : report.path("steps")) {
             if (step.path("what").asText().startsWith(prefix)) {

@@ -5,8 +5,8 @@ import java.time.Instant;
 import java.util.OptionalDouble;
 
 /**
- * The faults that the benchmark injects into the primary server of a lockstep VM. Such a VM also
- * runs on a secondary server, which then takes over.
+ * The faults that the benchmark injects into a lockstep VM's primary server, to make the secondary
+ * take over.
  */
 enum LockstepFault {
     QEMU_KILLED("primary's QEMU killed", Targets.DETECTED_IMMEDIATELY) {
@@ -77,8 +77,8 @@ enum LockstepFault {
             double existingConnection,
             OptionalDouble takeoverP99) {
         /**
-         * The targets for faults that close connections, so that no timeout is needed to detect
-         * them.
+         * The targets for faults that close connections and are therefore detected without a
+         * timeout.
          */
         private static final Targets DETECTED_IMMEDIATELY =
                 new Targets(60, 100, 260, OptionalDouble.of(200));

@@ -10,8 +10,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /**
- * A benchmark cluster on this machine, with two servers, a witness (a node that only votes) and one
- * VM. The VM can run in lockstep, which means on a primary and a secondary server at once.
+ * A benchmark cluster on this machine, with two servers, a witness and one VM that can run in
+ * lockstep.
  */
 final class LockstepTestbed implements AutoCloseable {
     static final Duration TIMEOUT = Duration.ofSeconds(120);
@@ -109,8 +109,8 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * Waits until the VM is in lockstep and its primary is on the given server. Checking the state
-     * alone is not enough, because a node that was down may report a stale state.
+     * Waits until the VM is in lockstep and its primary is on the given server. The server is
+     * checked because a node that was down may still report an earlier lockstep pair.
      */
     void awaitLockstepOn(String server) {
         await(
@@ -131,8 +131,8 @@ final class LockstepTestbed implements AutoCloseable {
     }
 
     /**
-     * Makes the VM's primary server the Raft leader. The server keeps that role for at least ten
-     * seconds before Belay moves it to another node.
+     * Makes the VM's primary server the Raft leader. The server stays leader for at least ten
+     * seconds, after which Belay transfers the leadership to another node.
      */
     void colocatePrimaryAndRaftLeader() {
         for (int attempts = 0; !isRaftLeaderOnPrimary(); attempts++) {

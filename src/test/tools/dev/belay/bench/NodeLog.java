@@ -19,8 +19,8 @@ final class NodeLog {
     private NodeLog() {}
 
     /**
-     * Returns when this node took over the VM and began to serve its clients. Log lines before
-     * {@code since} are ignored.
+     * Returns the time at which the VM began to serve clients from this node, ignoring log lines
+     * before {@code since}.
      */
     static Optional<Instant> findServingStartTime(Stream<String> lines, String vm, Instant since) {
         return lines.map(SERVING_LINE::matcher)

@@ -7,13 +7,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Measures recovery from two kinds of crash: that of a VM's QEMU process, and that of the Belay
- * node process on the VM's server.
+ * Measures recovery after a VM's QEMU process crashes, and after the node process on the VM's
+ * server crashes.
  */
 final class ProcessCrashBenchmark {
     /**
-     * Longer than a server's lease (its permission to run VMs). A VM that survives this long shows
-     * that the restarted node renewed the lease.
+     * Longer than a lease. A VM cannot run past its server's lease, so a running VM then proves
+     * that the restarted node has renewed the lease.
      */
     private static final Duration OBSERVATION_TIME = Duration.ofMillis(4500);
 
@@ -30,8 +30,8 @@ final class ProcessCrashBenchmark {
                 var killedAt = Instant.now();
                 ProcessHandle.of(oldQemu.pid()).orElseThrow().destroyForcibly();
                 restartMillis.add(testbed.millisUntilReplaced(oldQemu, killedAt));
-                // Wait before looking up the new process. The lookup could miss it while its
-                // launcher script executes QEMU.
+                // Wait before looking up the new process. The lookup could miss it while the
+                // launcher script replaces itself with QEMU.
                 testbed.awaitStable();
                 var newServer = testbed.qemu().node();
                 if (!newServer.equals(oldQemu.node())) {
@@ -49,6 +49,10 @@ final class ProcessCrashBenchmark {
         return List.of(Metric.of("QEMU killed -> started again", "ms", restartMillis, 150));
     }
 
+    /**
+     * Measures recovery from a crash of the node process, and counts how often the VM is disturbed.
+     * The VM counts as disturbed if its QEMU process or its epoch changes.
+     */
     static List<Metric> measureNodeCrash(Benchmark.Plan plan) {
         var disturbedCount = 0;
         var readyMillis = new ArrayList<Double>();

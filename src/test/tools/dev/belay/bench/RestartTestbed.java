@@ -13,9 +13,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * A benchmark cluster on this machine, with two servers, a witness (a node that only votes) and one
- * VM. The VM has a disk and a NIC but no operating system, so that it takes no CPU time from the
- * nodes.
+ * A benchmark cluster on this machine, with two servers, a witness and one VM. The VM has a disk
+ * and a NIC but no operating system, so that it takes no CPU time from the nodes.
  */
 final class RestartTestbed implements AutoCloseable {
     static final String VM_NAME = "bench";
@@ -34,8 +33,9 @@ final class RestartTestbed implements AutoCloseable {
     private static final int MAX_LEADER_ATTEMPTS = 12;
 
     /**
-     * The first setting lets a server run VMs again right after repeated failures. The second lets
-     * a fence agent power off an unresponsive server before that server's lease expires.
+     * {@code cool-down} lets a server run VMs again right after repeated failures. {@code
+     * after-silence} lets a fence agent power off an unresponsive server before that server's lease
+     * expires.
      */
     private static final String SETTINGS =
             "belay { calm.cool-down = 1s, fencing.after-silence = 1s }";
@@ -108,7 +108,7 @@ final class RestartTestbed implements AutoCloseable {
         return processes.getFirst();
     }
 
-    /** Waits for a new QEMU process, and returns the time from the fault to its start. */
+    /** Waits for a new QEMU process, and returns how long after the fault that process started. */
     double millisUntilReplaced(Lab.Qemu oldQemu, Instant faultTime) {
         var startedAt =
                 awaitValue(

@@ -44,7 +44,8 @@ final class RestoreBench implements Callable<Integer> {
         try (var lab = Lab.up(LabOptions.of("restorebench", 2, 1).boundToThisProcess())) {
             var diskCopyDirectory = lab.disksDirectory(lab.servers().getFirst()).resolve("legs");
             var backupRoot = Files.createDirectories(lab.sharedDirectory().resolve("backups"));
-            // Prevent mirroring, which would compete for the same physical disk.
+            // Take the second server out of service, because mirroring to it would compete for the
+            // same physical disk.
             runBelay(lab, "server", "maintenance", lab.servers().getLast());
             var specFile =
                     Files.writeString(

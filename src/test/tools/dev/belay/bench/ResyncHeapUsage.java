@@ -89,8 +89,8 @@ record ResyncHeapUsage(@WireName("vms") int vmCount, int idleMib, int peakMib, d
     }
 
     /**
-     * Creates a disk copy that has no record of its last sync, so that Belay must compare
-     * checksums.
+     * Creates a disk copy that has no record of its last sync. Without that record, Belay must
+     * compare checksums to find the changed blocks.
      */
     private static void createStaleCopy(Path disk) throws IOException {
         Files.createDirectories(disk.getParent());

@@ -25,8 +25,7 @@ import java.util.Random;
 /**
  * Measures how long it takes to bring a VM's disk mirror up to date after one of its two servers
  * has lost power.
- *
- * @param server the server that lost power: "primary" ran the VM, and "secondary" stored the mirror
+ * @param server the role of the server that lost power: "primary" or "secondary"
  * @param seconds the time from power-on until the mirror is up to date, including node startup
  * @param syncSeconds the part of that time spent syncing disks
  */
@@ -76,7 +75,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
 
     /**
      * Fills the disk files on both servers directly, because writing through an emulated guest
-     * would take far longer.
+     * would take far longer. Belay stores these files in the directory "legs".
      */
     private static void fillBothDiskCopies(LockstepTestbed testbed, int gib) throws IOException {
         var bytes = new byte[4 << 20];
@@ -143,7 +142,7 @@ record ResyncTime(String server, int gib, double seconds, double syncSeconds) {
     }
 
     /**
-     * Returns the VM's status unless it is stale. A node that has just started may still report the
+     * Returns the VM's status, or empty if it is stale. A node that has just started may report the
      * state from before the power cut.
      */
     private static Optional<JsonNode> currentVmStatus(LockstepTestbed testbed) {

@@ -7,8 +7,9 @@ import java.util.List;
 import java.util.function.ToDoubleFunction;
 
 /**
- * Converts the results of {@link ScaleBench} into metrics. Most targets require a value to grow at
- * most linearly with the number of VMs. {@link MetricLabels} rewords the metric names for display.
+ * Converts the results of {@link ScaleBench} into metrics. Most metrics should grow at most
+ * linearly with the number of VMs. The metric names in this class are keys, which {@link
+ * MetricLabels} maps to display text.
  */
 final class ScaleMetrics {
     /** The time allowed for choosing new servers for all VMs of a failed server. */
@@ -58,7 +59,8 @@ final class ScaleMetrics {
                 }
             }
         }
-        // Creation time is independent of the VM count, so it has no growth target.
+        // The time to create one VM is independent of the VM count, so this metric has no growth
+        // target.
         for (var costs : results) {
             metrics.add(
                     Metric.of(

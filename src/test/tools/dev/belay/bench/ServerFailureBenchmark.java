@@ -94,8 +94,11 @@ final class ServerFailureBenchmark {
 
     /**
      * Makes the VM's server fail once. The restart time is recorded only if the server had the
-     * expected Raft role. A server that became the leader by chance might not host Pekko's shard
-     * coordinator, so its time is not comparable with the other leader runs.
+     * expected Raft role.
+     *
+     * <p>The results for a failed leader must include the loss of Pekko's shard coordinator. A
+     * server that became leader by chance might not host that coordinator, so its restart time
+     * cannot be added to those results.
      */
     private static void measureRestart(
             RestartTestbed testbed,

@@ -22,7 +22,7 @@ import java.util.stream.IntStream;
  * packets. This class requires root.
  */
 final class VoterLab implements AutoCloseable {
-    /** A completed lease renewal or write. Times are in ns, based on {@link System#nanoTime}. */
+    /** A completed lease renewal or write. Times are based on {@link System#nanoTime}. */
     record CompletedRequest(String voter, String operation, long sentAtNanos, long latencyNanos, boolean ok) {}
 
     private static final int PORT = 7356;
@@ -38,6 +38,7 @@ final class VoterLab implements AutoCloseable {
     private static final Duration MAX_STABLE_LATENCY = Duration.ofMillis(500);
     private static final int MAX_LOG_LINES = 80;
 
+    /** Also serves as the prefix of the voters' namespaces. */
     private final String bridgeNamespace = "blyv" + ProcessHandle.current().pid() % 100_000;
     private final Path directory;
     private final Duration minElectionTimeout;
@@ -225,8 +226,7 @@ final class VoterLab implements AutoCloseable {
                         .filter(request -> request.voter().equals(voter))
                         .filter(request -> request.sentAtNanos() + request.latencyNanos() > since)
                         .toList();
-        // Require enough recent requests (a third of the expected number of renewals), and require
-        // that all succeeded promptly.
+        // At least a third of the expected number of renewals must have completed.
         return recentRequests.size()
                         >= STABLE_PERIOD.toMillis() / 3 / JournalVoter.RENEW_INTERVAL.toMillis()
                 && recentRequests.stream()

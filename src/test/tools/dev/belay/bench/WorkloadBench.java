@@ -13,8 +13,8 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /**
- * The command {@code belay bench workload}. It measures real applications in a VM, with and without
- * lockstep (running the VM on two servers at once).
+ * Implements {@code belay bench workload}, which measures real applications in a VM, with and
+ * without lockstep.
  */
 @Command(
         name = "workload",

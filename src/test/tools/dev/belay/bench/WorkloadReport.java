@@ -8,12 +8,11 @@ import java.util.OptionalDouble;
 import java.util.stream.Stream;
 
 /**
- * Formats the results of {@link WorkloadBench} as a table or as JSON. The output labels each result
- * with a protection level. At level RESTART, the VM runs on one server. At level SYSTEM, it runs in
- * lockstep on two servers, and pauses for checkpoints that synchronize them.
- *
+ * Formats the results of {@link WorkloadBench} as a table or as JSON, comparing two protection
+ * levels. At level RESTART, the VM runs on one server. At level SYSTEM, it runs in lockstep, and
+ * pauses for checkpoints that synchronize its two replicas. An "early" checkpoint is triggered by a
+ * difference in the replicas' outputs.
  * @param otherMetrics the results that belong to no workload
- * @param failedMeasurementCount the number of measurements that failed
  */
 record WorkloadReport(List<Row> rows, List<Metric> otherMetrics, int failedMeasurementCount) {
     private static final List<String> HEADER =

@@ -16,9 +16,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Measures how much lockstep slows down real applications. In lockstep, a guest runs on a primary
- * and a secondary server, and pauses for checkpoints that synchronize them. The benchmark measures
- * the same guest first without lockstep and then with it. Finally, it cuts the primary's power.
+ * Measures how much lockstep slows down real applications. The benchmark measures the same guest
+ * first standalone (without lockstep) and then in lockstep, and optionally cuts the primary's
+ * power. For comparison, it then measures lockstep in bare QEMU, without Belay.
  */
 final class WorkloadRunner {
     private static final Duration SETTLE_TIME = Duration.ofSeconds(2);
@@ -30,17 +30,12 @@ final class WorkloadRunner {
     private static final double SLOWDOWN_TARGET = 2;
     private static final double CLOCK_LAG_TARGET_MILLIS = 1000;
 
-    /** The number of clients per service (web and database). */
+    /** The number of web clients, and of database clients, during the power cut. */
     private static final int CLIENTS_PER_SERVICE = 4;
 
     /** How long the clients run before the power cut, and again after it. */
     private static final Duration OBSERVATION_TIME = Duration.ofSeconds(5);
 
-    /**
-     * The parameters of a benchmark run.
-     *
-     * @param measurementTime the duration of each measurement
-     */
     record Plan(
             List<Workload> workloads,
             boolean withPowerCut,
@@ -79,7 +74,7 @@ final class WorkloadRunner {
             runner = new WorkloadRunner(plan, testbed, guests.getFirst());
             runner.measureInCluster();
         }
-        // Measure the baseline after the cluster has stopped, so that its nodes take no CPU time.
+        // Measure bare QEMU after the cluster has stopped, so that the nodes take no CPU time.
         runner.runStep("bare QEMU", runner::measureBareQemu);
         return new WorkloadReport(
                 List.copyOf(runner.rows), List.copyOf(runner.otherMetrics), runner.failedStepCount);
@@ -104,8 +99,8 @@ final class WorkloadRunner {
     }
 
     /**
-     * Repeats each single-client workload with QEMU's own lockstep (COLO), without Belay, and
-     * records both slowdowns.
+     * Repeats each single-client workload with QEMU's own lockstep (COLO), and records the slowdown
+     * both with and without Belay.
      */
     private void measureBareQemu() throws IOException {
         plan.progress().report("--- baseline: bare QEMU");
@@ -267,7 +262,6 @@ final class WorkloadRunner {
                         CLOCK_LAG_TARGET_MILLIS));
     }
 
-    /** Cuts power to the primary while clients hold connections to the guest. */
     private void measurePowerCut() throws IOException {
         testbed.awaitLockstep();
         var server = testbed.primaryServer();

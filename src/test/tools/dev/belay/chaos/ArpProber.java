@@ -13,12 +13,12 @@ import java.util.Optional;
 
 /**
  * Sends ARP probes for a guest's address and records the replies, to detect a VM that is active on
- * two servers. The two replicas of a lockstep VM have identical memory and send identical replies,
- * so only a duplicate reply reveals that both are active.
+ * two servers. The two replicas of a lockstep VM send identical replies. The only sign that both
+ * are active is a second reply to the same probe.
  *
- * <p>The probes have no sender IP address, so they do not affect ARP caches. Each probe encodes its
- * sequence number in the sender's MAC address. Replies cannot be matched to probes by time, because
- * a guest that was paused replies to many probes at once.
+ * <p>Replies are matched to probes by a sequence number, which each probe encodes in its sender MAC
+ * address. Matching by time would not work, because a guest that was paused replies to many probes
+ * at once. The probes have no sender IP address, so they do not affect ARP caches.
  */
 final class ArpProber implements AutoCloseable {
     private static final Duration PROBE_INTERVAL = Duration.ofMillis(100);
@@ -90,6 +90,9 @@ final class ArpProber implements AutoCloseable {
         return addressBits >> (32 - prefixLength);
     }
 
+    /**
+     * If the socket fails, a {@code blind} entry records that the guest is no longer being probed.
+     */
     private void run() {
         try (var socket = new PacketSocket(interfaceIndex, PROBE_INTERVAL.dividedBy(4))) {
             for (long id = 1; !closed; id++) {

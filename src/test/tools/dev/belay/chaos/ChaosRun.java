@@ -24,8 +24,8 @@ final class ChaosRun {
     private static final Duration PROTECTION_TIMEOUT = Duration.ofSeconds(120);
 
     /**
-     * The read timeout for a VM that reboots after a failure. It is short, because a rebooted guest
-     * never replies on its old connections.
+     * The read timeout for a VM that reboots after a failure. Waiting longer would be useless,
+     * because a rebooted guest never replies on its old connections.
      */
     private static final Duration RESTART_READ_TIMEOUT = Duration.ofSeconds(10);
 
@@ -218,17 +218,21 @@ final class ChaosRun {
             for (var workload : Workload.values()) {
                 startClient(guest, workload, "outside", readTimeout);
             }
-            // These clients run in each server's network namespace, so they can reach a VM on that
-            // server even during a partition.
+            // Run one client in each server's network namespace. Such a client can reach a VM on
+            // its own server even during a partition.
             cluster.servers()
                     .forEach(server ->
                             startClient(guest, Workload.READ_BOOT_ID, server, readTimeout));
         }
 
+        /**
+         * Starts a client. Its {@code location} is a server's name, or "outside" for a client that
+         * runs on none of the servers.
+         */
         private void startClient(
                 Guest guest, Workload workload, String location, Duration readTimeout) {
-            // Clients write their names to the guest's disk. The run ID distinguishes these lines
-            // from those of earlier runs.
+            // Each client writes its name to the guest's disk. The run ID in the name distinguishes
+            // this run's writes from those of earlier runs.
             var name = "%s-%s-%s-%s".formatted(guest.name(), workload, location, runId);
             clients.add(
                     new RecordingClient(

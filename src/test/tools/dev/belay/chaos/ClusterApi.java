@@ -11,7 +11,10 @@ import javax.net.ssl.SSLContext;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** An API client for test tools. It takes the same connection options as the CLI. */
+/**
+ * An API client for test tools. It takes the same connection options as the CLI. Paths are relative
+ * to {@code /api/v1}, and a failed request throws {@link RequestException}.
+ */
 public final class ClusterApi implements AutoCloseable {
     private final ApiClient client;
 
@@ -66,31 +69,15 @@ public final class ClusterApi implements AutoCloseable {
         T send() throws InterruptedException;
     }
 
-    /**
-     * Reads a resource.
-     *
-     * @param path the path below {@code /api/v1}
-     * @return empty if the resource does not exist
-     * @throws RequestException if the request fails
-     */
+    /** Returns the resource, or empty if it does not exist. */
     public Optional<JsonNode> get(String path) {
         return execute(() -> client.getIfExists(path).map(ApiClient.Response::body));
     }
 
-    /**
-     * Sends a request without a body.
-     *
-     * @throws RequestException if the request is rejected or no node responds
-     */
     public JsonNode post(String path) {
         return execute(() -> client.sendWithoutBody("POST", path).body());
     }
 
-    /**
-     * Sends a request with a JSON body.
-     *
-     * @throws RequestException if the request is rejected or no node responds
-     */
     public JsonNode post(String path, JsonNode body) {
         return execute(() -> client.post(path, body).body());
     }

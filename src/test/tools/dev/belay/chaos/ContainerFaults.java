@@ -6,7 +6,6 @@ import java.util.Set;
 
 /** Injects faults into nodes that run in containers. */
 record ContainerFaults(Docker docker, RemoteShell shell) {
-    /** A container's name is this prefix followed by the node name. */
     static final String CONTAINER_NAME_PREFIX = "belay-";
 
     /** The faults that are injected through Docker. {@link MachineFaults} provides the rest. */
@@ -19,9 +18,9 @@ record ContainerFaults(Docker docker, RemoteShell shell) {
     }
 
     /**
-     * Injects a fault and returns its undo action. The cluster may fence (kill) the container while
-     * the fault is active, which also ends the fault. The undo action therefore checks the
-     * container's state first.
+     * Injects a fault and returns its undo action. The undo action first checks the container's
+     * state, because the fault may already be over: the cluster may have fenced (killed) the
+     * container.
      */
     Action inject(FaultKind kind, String vm, String node) {
         var container = CONTAINER_NAME_PREFIX + node;

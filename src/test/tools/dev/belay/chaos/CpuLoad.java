@@ -12,6 +12,7 @@ final class CpuLoad {
 
     private CpuLoad() {}
 
+    /** Starts the load, and returns an action that stops it. */
     static Action start() {
         var processes = new ArrayList<Process>();
         try {

@@ -10,11 +10,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 
 /**
- * The client protocol for a Debian guest with nginx and PostgreSQL. It sends echo requests over
- * HTTPS, writes each line to disk as a database transaction, and reads the boot ID over HTTP.
+ * The client protocol for a Debian guest. Echo and boot ID requests go to nginx, and each written
+ * line is stored in its own PostgreSQL transaction.
  */
 record DebianGuestProtocol(DebianGuest guest) implements GuestProtocol {
-    /** Short, so that a client retries soon when the guest is unreachable. */
+    /** This timeout is short, so that a client retries soon when the guest is unreachable. */
     private static final Duration BOOT_ID_TIMEOUT = Duration.ofSeconds(2);
 
     @Override

@@ -54,8 +54,10 @@ final class DiskActions {
     }
 
     /**
-     * Takes a snapshot and reverts to it. Each stage is recorded, so that the history check can
-     * tell writes that the revert discarded from writes that were lost.
+     * Takes a snapshot and reverts to it. Each stage is recorded, so that the check for lost writes
+     * can ignore the writes that the revert discards.
+     * @return an action that records the end of the revert, or throws if the revert may still be in
+     * progress
      */
     TargetCluster.Action revert(String vm) {
         if (!revertingVms.add(vm)) {

@@ -8,8 +8,9 @@ import java.time.Duration;
 
 /**
  * Records the contents of every disk copy at the end of a chaos run. The servers are taken out of
- * service one at a time, which forces each VM onto its other copy. The VM is killed and restarted
- * before it is read, so that cached data is not mistaken for data on disk.
+ * service one at a time, which forces each VM to use the copy on its other server. Each VM is
+ * killed and restarted before its disk is read, so that cached data is not mistaken for data on
+ * disk.
  */
 final class DiskReader {
     private static final Duration TIMEOUT = Duration.ofSeconds(120);
@@ -86,16 +87,16 @@ final class DiskReader {
     }
 
     /**
-     * Records the number of lines that earlier runs wrote to the guest's disk, so that the history
-     * check ignores them.
+     * Records how many lines the guest's disk had before this run, so that the history check
+     * ignores those lines.
      */
     static void recordInitialLineCount(HistoryRecorder recorder, Guest guest) {
         try {
             var lineCount = guest.protocol().storedLineCount(guest.address());
             recorder.record("disk", "had", "vm", guest.name(), "lines", lineCount);
         } catch (IOException e) {
-            // Assume an empty disk. The history check will then flag any older lines, because no
-            // client of this run wrote them.
+            // Assume an empty disk. The history check will then flag any lines from earlier runs,
+            // because no client of this run wrote them.
         }
     }
 
@@ -141,6 +142,10 @@ final class DiskReader {
         }
     }
 
+    /**
+     * Copies the disk's lines into the history. The entry "file" marks their start, and the entry
+     * "whole" marks a completed read.
+     */
     private boolean tryRead(Guest guest, String server) {
         var vm = guest.name();
         try {

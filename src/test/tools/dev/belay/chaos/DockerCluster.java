@@ -22,7 +22,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
-/** Runs chaos tests against the containers in {@code deployment/docker/compose.yaml}. */
+/**
+ * A cluster for chaos tests that consists of the containers in {@code
+ * deployment/docker/compose.yaml}.
+ */
 final class DockerCluster implements TargetCluster {
     private static final Duration TIMEOUT = Duration.ofSeconds(180);
 
@@ -84,8 +87,8 @@ final class DockerCluster implements TargetCluster {
     private final ExistingCluster delegate;
 
     /**
-     * The init process of each server's container. It is cached, because clients enter its network
-     * namespace for every connection.
+     * Caches the init process of each server's container, because the test clients enter that
+     * process's network namespace for every connection.
      */
     private final Map<String, ProcessHandle> initProcesses = new ConcurrentHashMap<>();
 

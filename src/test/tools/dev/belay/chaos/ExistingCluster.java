@@ -25,8 +25,7 @@ final class ExistingCluster implements TargetCluster {
                     FaultKind.SWITCHOVER);
 
     /**
-     * The VMs and servers that the user allows the run to disrupt.
-     *
+     * The VMs and servers that the user allows the test to disrupt.
      * @param shell runs scripts on the servers; if empty, only the API is used
      */
     record Scope(List<String> vms, List<String> servers, Optional<RemoteShell> shell) {
@@ -50,8 +49,7 @@ final class ExistingCluster implements TargetCluster {
     }
 
     /**
-     * Looks up the listed VMs and servers.
-     *
+     * Looks up the scope's VMs and servers.
      * @throws LabException if a name is unknown or a VM has no address
      */
     static ExistingCluster of(ClusterApi api, Scope scope) {
@@ -131,8 +129,8 @@ final class ExistingCluster implements TargetCluster {
     }
 
     /**
-     * Reserves the node for a fault. The cluster tolerates only one failure, so all servers must be
-     * up and no other node may be reserved.
+     * Reserves the node for a fault. This succeeds only if all servers are up and no other node is
+     * reserved, because the cluster tolerates only one failure.
      */
     @Override
     public void reserve(String node) {
@@ -168,8 +166,8 @@ final class ExistingCluster implements TargetCluster {
     }
 
     /**
-     * Releases the node and lifts its quarantine, if any. The cluster quarantines nodes that fail
-     * repeatedly, but these failures were injected.
+     * Ends the node's reservation. Also lifts any quarantine, which the cluster may have imposed
+     * because of the injected failures.
      */
     @Override
     public void release(String node) {

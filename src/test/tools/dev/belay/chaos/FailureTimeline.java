@@ -36,6 +36,10 @@ final class FailureTimeline {
     private static final Pattern CLOCK_FAULT =
             Pattern.compile("kind=clock-(ahead|behind) on=(\\S+)");
 
+    /**
+     * The history events that are copied unchanged. A fault starts with "begin" and ends with
+     * "off".
+     */
     private static final Set<String> VERBATIM_EVENTS =
             Set.of("begin", "on", "off", "refused", "stuck", "lost");
 
@@ -93,6 +97,10 @@ final class FailureTimeline {
         return startTime.plus(Duration.ofNanos(nanos - startNanos));
     }
 
+    /**
+     * Adds a line of the form {@code <nanos> <source> <event> <fields>}. The "seed" event starts
+     * the run and includes the wall-clock time.
+     */
     private void addHistoryLine(String line) {
         var tokens = line.split(" ", 4);
         if (tokens.length < 4) {

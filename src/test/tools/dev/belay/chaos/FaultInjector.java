@@ -10,8 +10,8 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Injects scheduled faults. It sends operator actions through the API, and delegates other faults
- * to the cluster.
+ * Injects the faults that a chaos test has scheduled. Operator actions, such as stopping a VM, go
+ * through the API. All other faults are delegated to the {@link TargetCluster}.
  */
 final class FaultInjector {
     private final TargetCluster cluster;
@@ -25,8 +25,8 @@ final class FaultInjector {
     }
 
     /**
-     * Returns the node that currently has the role. If no permitted target has it, falls back to
-     * the VM's primary server, and then to the first node.
+     * Returns the node that currently has the role. If no node has it, returns the VM's primary
+     * server. If the VM has no primary either, returns the first node.
      */
     String nodeWithRole(Role role, String vm) {
         var primary = vmField(vm, "primary");
@@ -76,7 +76,8 @@ final class FaultInjector {
                             () -> cluster.post("/api/v1/vms/" + vm + "/stop"),
                             () -> cluster.post("/api/v1/vms/" + vm + "/start"));
             case LEVEL_CHANGE -> {
-                // Level changes may overlap, so always restore the VM's original level.
+                // Level changes may overlap, so restore the level that the VM had before the first
+                // change.
                 var originalLevel =
                         originalLevels.computeIfAbsent(vm, _ -> vmField(vm, "level").orElseThrow());
                 yield InjectionFailedException.attemptWithUndo(

@@ -3,8 +3,8 @@ package dev.belay.chaos;
 import java.time.Duration;
 
 /**
- * The faults and operator actions that a chaos run can inject. The arguments are the label used in
- * logs and on the command line, the target, and the minimum and maximum duration in seconds.
+ * The faults and operator actions that a chaos run can inject. Each has a label, a target, and a
+ * minimum and maximum duration in seconds. Labels appear in logs and on the command line.
  */
 enum FaultKind {
     QEMU_KILLED("qemu-killed", Target.VM_HOST, 1, 1),
@@ -37,7 +37,7 @@ enum FaultKind {
     SWITCHOVER("switched-over", Target.GUEST, 1, 1),
     MAINTENANCE("maintained", Target.VM_HOST, 5, 15),
     SNAPSHOT("snapshot", Target.GUEST, 1, 1),
-    /** Takes a snapshot, lets the guest write, and reverts to it. */
+    /** Takes a snapshot, lets the guest write, and reverts to the snapshot. */
     REVERT("revert", Target.GUEST, 0, 0),
     BACKUP("backup", Target.GUEST, 1, 1),
     GROW_DISK("grow", Target.GUEST, 1, 1),
@@ -50,7 +50,7 @@ enum FaultKind {
         /** The server that runs the VM, or the server to which the VM is replicated. */
         VM_HOST,
         ANY_SERVER,
-        /** Any server, or the witness (a node that only votes). */
+        /** A server or the witness. */
         ANY_NODE,
         /** The VM itself, through an API request. */
         GUEST

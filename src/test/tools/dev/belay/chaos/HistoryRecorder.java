@@ -10,8 +10,8 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * Writes the history of a chaos run, which is a log of faults and client observations. The history
- * is later checked for violations. All timestamps come from one clock.
+ * Writes the history of a chaos run. The history lists faults and client observations, with
+ * timestamps from a single clock, and is later checked for violations.
  */
 final class HistoryRecorder implements AutoCloseable {
     private final Writer out;

@@ -2,11 +2,13 @@ package dev.belay.chaos;
 
 import dev.belay.chaos.TargetCluster.Action;
 
-/** Thrown when a fault or request was rejected, or its outcome is unknown. */
+/**
+ * Thrown when an attempt to inject a fault was rejected, or its outcome is unknown. The fault may
+ * have taken effect anyway, so the exception carries an undo action.
+ */
 final class InjectionFailedException extends RuntimeException {
     private final transient Action undoAction;
 
-    /** Creates the exception. The undo action is needed because the fault may still take effect. */
     InjectionFailedException(RuntimeException cause, Action undoAction) {
         super(cause.getMessage(), cause);
         this.undoAction = undoAction;
@@ -18,9 +20,8 @@ final class InjectionFailedException extends RuntimeException {
 
     /**
      * Runs {@code action} and returns {@code undoAction}.
-     *
-     * @throws InjectionFailedException if the action fails. The caller must then run the
-     *     exception's {@link #undoAction()} action.
+     * @throws InjectionFailedException if {@code action} fails. The caller must then run the
+     * exception's undo action.
      */
     static Action attemptWithUndo(Action action, Action undoAction) {
         try {

@@ -14,9 +14,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Installs the last release and this build side by side on each node of a lab (a test cluster on
- * this machine). The layout matches the Debian package. Nodes initially run the release, and {@code
- * belay update} switches between the two versions.
+ * Installs the last published release and the build under test side by side on each node of a lab
+ * (a test cluster on this machine). The layout matches the Debian package. Nodes initially run the
+ * release, and {@code belay update} switches between the two versions.
  */
 final class Installations implements AutoCloseable {
     private static final String SCRIPT = "src/test/resources/installations.sh";
@@ -50,8 +50,8 @@ final class Installations implements AutoCloseable {
     }
 
     /**
-     * Returns lab options that use these installations. They also postpone the cluster-wide version
-     * upgrade, after which a node could no longer roll back.
+     * Returns lab options that use these installations. The options also postpone the cluster-wide
+     * version upgrade, because nodes cannot roll back after it.
      */
     LabOptions applyTo(LabOptions options) {
         return options.withNodeCommand(List.of(directory.resolve("node").toString()))
@@ -88,8 +88,8 @@ final class Installations implements AutoCloseable {
     }
 
     /**
-     * Returns whether the node runs this build. The symlinks are authoritative, because an update
-     * command can fail after it has switched the version.
+     * Reads the symlinks instead of tracking successful updates, because an update command can fail
+     * after it has switched the version.
      */
     private boolean runsBuildUnderTest(String node) {
         var nodeDirectory = directory.resolve(node);

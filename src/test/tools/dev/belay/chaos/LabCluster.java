@@ -66,11 +66,11 @@ final class LabCluster implements TargetCluster {
 
     /**
      * The kind of cluster change that a run injects in addition to faults. The kinds are mutually
-     * exclusive, because a lab that lets servers join cannot run the last release.
+     * exclusive, because a lab that lets servers join cannot run the previous release.
      */
     enum ClusterChange {
         NOTHING,
-        /** Nodes switch between the last release and this build. */
+        /** Nodes switch between the previous release and this build. */
         UPDATE,
         /** Servers join and leave. */
         JOIN
@@ -100,6 +100,10 @@ final class LabCluster implements TargetCluster {
     }
 
     private final Lab lab;
+    /**
+     * The previous release and this build, installed side by side. Present only when testing
+     * updates.
+     */
     private final Optional<Installations> installations;
     private final List<Guest> guests;
 
@@ -145,7 +149,8 @@ final class LabCluster implements TargetCluster {
             ProgressListener progress) {
         var lab = Lab.up(options);
         try {
-            // Boot these guests before the test guests compete for the CPUs.
+            // Boot the Debian and libvirt guests first, before the other guests compete for the
+            // CPUs.
             var extraGuests = new ArrayList<Guest>();
             if (layout.withDebianVm()) {
                 extraGuests.add(createDebianGuest(lab, progress));
@@ -155,8 +160,8 @@ final class LabCluster implements TargetCluster {
             }
             var testGuests =
                     VMS.stream()
-                            // The last release lacks the fast path, in which QEMU opens its disks
-                            // without a storage daemon.
+                            // When testing updates, skip VMs with the disk option fastPath. The
+                            // previous release does not support that option.
                             .filter(vm -> !vm.fastPath() || installations.isEmpty())
                             .map(vm -> lab.createVm(vm.withBootTimeout(TIMEOUT)))
                             .map(vm -> new Guest(vm.name(), vm.address()));
@@ -228,11 +233,12 @@ final class LabCluster implements TargetCluster {
         return Optional.of(new DiskActions(lab, recorder));
     }
 
+    /** Cuts the server's power, and returns the action that powers it on again. */
     @Override
     public Action takeOutOfService(String server) {
         var undo = inject(FaultKind.POWER_LOSS, "", server);
-        // Wait until the server is fenced. Before that, a VM could be assigned to it, and would
-        // then be stuck until the server returns (safety.md 20).
+        // Wait until the server is fenced. An unfenced server could still be assigned a VM, and
+        // that VM would be stuck until the server returns (safety.md 20).
         if (!StoppableWaiter.awaitEvenIfRunStopped(TIMEOUT, () -> isFenced(server))) {
             throw new LabException(server + " was not fenced after its power cut");
         }
@@ -274,7 +280,8 @@ final class LabCluster implements TargetCluster {
                 yield () -> {};
             }
             case POWER_LOSS -> {
-                // SIGKILL does not take effect while a process is blocked on a hung disk.
+                // Repair the disk first, because SIGKILL does not take effect while a process is
+                // blocked on a hung disk.
                 lab.repair(node, ComponentFault.Component.DISK);
                 lab.cutPower(node);
                 yield () -> lab.start(node);
@@ -317,7 +324,7 @@ final class LabCluster implements TargetCluster {
             case UPLINK_DOWN -> failComponent(node, ComponentFault.UPLINK_CARRIER);
             case UPLINK_BLACKHOLE -> failComponent(node, ComponentFault.UPLINK_SILENT);
             case UPDATE_NODE -> {
-                // An update is rejected while a node is down.
+                // Wait for all nodes, because an update is rejected while any node is down.
                 boolean _ =
                         StoppableWaiter.awaitEvenIfRunStopped(
                                 READY_TIMEOUT, () -> lab.status().isReady());
@@ -347,7 +354,7 @@ final class LabCluster implements TargetCluster {
         lab.addServer();
     }
 
-    /** Removes a server, after adding a replacement if only two are left. */
+    /** Removes a server. If the cluster has only two servers, first adds a replacement. */
     private void removeServer(String server) {
         if (lab.servers().size() == 2) {
             lab.addServer();
@@ -355,6 +362,7 @@ final class LabCluster implements TargetCluster {
         lab.removeServer(server);
     }
 
+    /** Returns a server other than {@code node}, preferably the VM's primary or secondary. */
     private String peerOf(String vm, String node) {
         var pair =
                 lab.get("/api/v1/vms/" + vm).stream()

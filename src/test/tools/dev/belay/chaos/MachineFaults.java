@@ -12,6 +12,11 @@ import java.util.Set;
 final class MachineFaults {
     private static final int MAX_FAULT_SECONDS = 60;
 
+    /**
+     * Defines a shell function that finds processes by name and arguments. It skips the watchdog
+     * ({@code belay-leash}), which would also match because its arguments include QEMU's command
+     * line.
+     */
     private static final String FIND_PROGRAMS_SCRIPT =
             """
             find_programs() { # <name> <words>: prints process IDs, except for watchdogs, whose arguments also match
@@ -25,7 +30,7 @@ final class MachineFaults {
             }
             """;
 
-    /** Filters a machine's packets, except for SSH, which is needed to undo the fault. */
+    /** Filters a machine's packets. SSH is exempt, because it is needed to undo the fault. */
     private static final String FILTER_SCRIPT =
             """
             nft -f - <<'rules'

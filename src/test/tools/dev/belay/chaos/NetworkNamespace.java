@@ -10,8 +10,8 @@ import java.nio.file.Path;
 
 /**
  * Moves the calling thread into a network namespace, so that a test client can connect from inside
- * a server's network. A separate client process on the server would not work, because faults would
- * pause or kill it.
+ * a server's network. A separate client process on the server would not work, because the injected
+ * faults would pause or kill that process.
  */
 public final class NetworkNamespace {
     private static final int O_RDONLY = 0;
@@ -49,7 +49,7 @@ public final class NetworkNamespace {
         return enter(Path.of("/run/netns", name));
     }
 
-    /** Enters the namespace of a file such as {@code /proc/PID/ns/net}. */
+    /** Enters the namespace to which a file such as {@code /proc/PID/ns/net} refers. */
     static boolean enter(Path file) {
         if (Thread.currentThread().isVirtual()) {
             throw new IllegalStateException(

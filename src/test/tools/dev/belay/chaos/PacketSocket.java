@@ -30,8 +30,8 @@ final class PacketSocket implements AutoCloseable {
                             .putShort(Short.reverseBytes(ETH_P_ARP))
                             .putInt(interfaceIndex)
                             .clear());
-            // ArpProber uses made-up sender MAC addresses, so the replies arrive only in
-            // promiscuous mode.
+            // Replies to ArpProber are addressed to its made-up MAC addresses. The interface
+            // receives such frames only in promiscuous mode.
             socket.setOption(
                     SOL_PACKET,
                     PACKET_ADD_MEMBERSHIP,

@@ -24,7 +24,10 @@ final class RecordingClient implements AutoCloseable {
         WRITE_TO_DISK("writes", 8, false, Duration.ofMillis(100)),
         READ_BOOT_ID("looks", 9, true, Duration.ofMillis(500));
 
-        /** Identifies the workload in client names. */
+        /**
+         * A fixed word that identifies the workload in client names, and thus in recorded
+         * histories.
+         */
         private final String label;
 
         private final int port;
@@ -67,11 +70,11 @@ final class RecordingClient implements AutoCloseable {
 
     /**
      * Starts a client on its own thread.
-     *
      * @param name a unique name
      * @param location {@code outside}, or the server from whose network the client connects
      * @param timeout how long to wait for each reply
-     * @param enterNetwork enters that network, and returns false if it is unavailable
+     * @param enterNetwork enters the network of {@code location}, and returns false if it is
+     * unavailable
      */
     RecordingClient(
             HistoryRecorder recorder,
@@ -126,8 +129,8 @@ final class RecordingClient implements AutoCloseable {
             currentConnection = Optional.of(connection);
             connectionCount++;
             if (workload == Workload.READ_BOOT_ID) {
-                // The guest replies as soon as it accepts the connection, so the request's
-                // timestamp is taken before connecting.
+                // For a boot ID request, the guest replies as soon as it accepts the connection, so
+                // the request's timestamp is taken before connecting.
                 sendRequest(connectNanos, "?", connection);
                 return;
             }
@@ -142,6 +145,10 @@ final class RecordingClient implements AutoCloseable {
         }
     }
 
+    /**
+     * Records the request as "ask", and its outcome as "got" (a reply) or "lost" (a broken
+     * connection).
+     */
     private void sendRequest(long startNanos, String text, Connection connection)
             throws IOException {
         long id = ++requestCount;

@@ -80,6 +80,10 @@ final class RoundRunner {
         waiter.await(RECOVERY_TIMEOUT, () -> statusPoller.haveAllVmsBeenProtectedFor(STABLE_PERIOD));
     }
 
+    /**
+     * Injects one fault and undoes it. The history records "begin", then "on" (injected) or
+     * "refused", and finally "off" (undone) or "stuck".
+     */
     private void runStep(ScheduledFault step, long roundStartNanos) {
         var vm = vms.get(step.vmIndex());
         waiter.sleep(step.delay().minusNanos(System.nanoTime() - roundStartNanos));
@@ -128,6 +132,11 @@ final class RoundRunner {
         return node.get();
     }
 
+    /**
+     * Records the start of a fault in the history. The field "on" holds the node's name. The VM's
+     * name goes into the field "vm" if the fault targets the guest, and into the field "about"
+     * otherwise.
+     */
     private void recordBegin(long faultId, ScheduledFault step, String vm, String node) {
         progress.report("%s, %s (%s)".formatted(step.kind().label(), node, vm));
         if (FaultSchedule.targetsGuest(step.kind())) {
@@ -160,6 +169,10 @@ final class RoundRunner {
         recorder.record("chaos", undone ? "off" : "stuck", "id", faultId);
     }
 
+    /**
+     * Returns whether the VM is in the state that the trigger awaits. In the API, "Raising" means
+     * syncing, and "GoingSolo" means that a replica is switching to run without its peer.
+     */
     private boolean isTriggered(Trigger trigger, String vm) {
         return switch (trigger) {
             case ANY -> true;
@@ -171,7 +184,8 @@ final class RoundRunner {
     }
 
     private boolean awaitRecovery() {
-        // Overlapping faults may have left a node powered off.
+        // Overlapping faults may have left a node powered off. This call is inside the loop,
+        // because delayed fencing can power a node off again.
         cluster.powerOnAllNodes();
         var fencingWindow = cluster.allowedFencingWindow();
         for (long attemptsLeft = fencingWindow.dividedBy(POWER_ON_INTERVAL);

@@ -32,21 +32,18 @@ interface TargetCluster extends AutoCloseable {
         return false;
     }
 
-    /**
-     * Returns the nodes that faults may target. The witness, which votes but runs no VMs, comes
-     * last.
-     */
+    /** Returns the nodes that faults may target. The witness comes last. */
     List<String> nodes();
 
     List<String> servers();
 
     List<Guest> guests();
 
+    /** Sends a GET request to the cluster's API. */
     Optional<JsonNode> get(String path);
 
     /**
-     * Sends an API request.
-     *
+     * Sends a POST request to the cluster's API.
      * @throws LabException if the request is rejected or no node responds
      */
     JsonNode post(String path);
@@ -64,8 +61,8 @@ interface TargetCluster extends AutoCloseable {
     default void release(String node) {}
 
     /**
-     * Injects a fault other than an operator action, and returns the action that undoes it.
-     *
+     * Injects a fault, and returns the action that undoes it. This method does not handle the fault
+     * kinds that are operator requests, such as maintenance.
      * @throws LabException if the fault cannot be injected now
      * @throws InjectionFailedException if the outcome is unknown
      */
@@ -99,13 +96,12 @@ interface TargetCluster extends AutoCloseable {
      */
     Action takeOutOfService(String server);
 
-    /** Powers on every node. */
     void powerOnAllNodes();
 
     /**
-     * Returns how long after a fault the cluster may still fence (power off) a server. A server
-     * that is powered off within this window is restarted. A server that is powered off later stays
-     * off, so that the history check reports it.
+     * Returns the period after a fault in which fencing (powering off) a server is acceptable. If a
+     * server is fenced within this period, the chaos run powers it on again. A server that is
+     * fenced later stays off, so that the run's final check reports it.
      */
     default Duration allowedFencingWindow() {
         return Duration.ZERO;

@@ -10,7 +10,11 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 
-/** The line-based protocol of Belay's test guest, which has one TCP port per service. */
+/**
+ * The line-based protocol of Belay's test guest, which has one TCP port per service. The disk
+ * service answers {@code ?} with its line count, and {@code @N} with a tab-separated batch of lines
+ * that starts at line N.
+ */
 final class TestGuestProtocol implements GuestProtocol {
     static final TestGuestProtocol INSTANCE = new TestGuestProtocol();
 
@@ -43,7 +47,7 @@ final class TestGuestProtocol implements GuestProtocol {
 
         @Override
         public String request(String text) throws IOException {
-            // This workload only reads the boot ID, which the guest sends unprompted.
+            // The guest sends its boot ID as soon as a client connects.
             if (workload != Workload.READ_BOOT_ID) {
                 socket.getOutputStream().write((text + "\n").getBytes(StandardCharsets.US_ASCII));
             }

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Polls the API and records the reported status of each VM in the history. */
+/**
+ * Polls the API and records each VM's reported status as a {@code claim} entry in the history of
+ * the chaos run.
+ */
 final class VmStatusPoller implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 

@@ -13,9 +13,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Explores all interleavings of simulation steps, up to limits on depth, faults and messages in
- * flight. Equivalent states are visited only once. The search then checks liveness on a sample of
- * the deepest states: once all faults are repaired, every VM must reach its desired state.
+ * Explores all interleavings of steps in a simulated cluster (a {@link World}), up to limits on
+ * depth, faults and messages in flight. Equivalent states are visited only once. The search then
+ * checks liveness on a sample of the deepest states: once all faults are repaired, every VM must
+ * reach its desired state.
  */
 final class BreadthFirstSearch {
     private static final int LIVENESS_SAMPLES = 100;

@@ -7,7 +7,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.LongPredicate;
 
-/** Searches for invariant violations while some safety rules are disabled. */
+/**
+ * Searches a model of the cluster for invariant violations while some safety rules are disabled.
+ * The search consists of random walks through the model's states.
+ */
 final class CounterexampleSearch {
     /**
      * A violation and how it was found.
@@ -26,6 +29,7 @@ final class CounterexampleSearch {
 
     /**
      * Returns the configuration in which disabling these rules is most likely to cause a violation.
+     * {@link Rule} describes each rule.
      */
     static WorldConfig configFor(Set<Rule> disabledRules) {
         var level =
@@ -33,9 +37,11 @@ final class CounterexampleSearch {
                         ? ProtectionLevel.SYSTEM
                         : ProtectionLevel.RESTART;
         if (disabledRules.contains(Rule.NO_LEASE_PROOF_IN_LOCKSTEP)) {
-            // This violation needs both servers of a lockstep VM to be fenced without a fence
-            // agent. They are fenced only if each also runs another VM, and if the remaining nodes
-            // still form a quorum.
+            // This rule forbids treating an expired lease as proof that a lockstep VM has stopped.
+            // A violation requires the cluster to fence both of the VM's servers without a fence
+            // agent. The cluster does so only if each of these servers also runs another VM, and
+            // the remaining nodes form a quorum. The extra VMs and servers satisfy these two
+            // conditions.
             return WorldConfig.of(4, 3, level, disabledRules).withFenceAgentsAndSharedDisks(false, false);
         }
         return WorldConfig.of(2, 1, level, disabledRules)

@@ -12,11 +12,12 @@ import org.jspecify.annotations.Nullable;
  * whether it lacks an acknowledged write, and which unacknowledged writes it has. Copies persist
  * until their VM is deleted.
  *
- * <p>A lockstep secondary stores the primary's writes in its base file, and its own guest's writes
- * in an overlay file. The overlay is merged after a takeover.
+ * <p>A lockstep secondary has two files. The base file receives the primary's writes, and the
+ * overlay receives the writes of the secondary's guest. After a takeover, the overlay is merged
+ * into the base file.
  */
 final class DiskCopyModel {
-    /** The reason, if any, why a copy's base file cannot be used alone. */
+    /** Indicates why a copy's base file cannot be used alone. */
     enum Marker {
         NONE,
         INCOMPLETE,
@@ -46,16 +47,15 @@ final class DiskCopyModel {
 
     /**
      * One server's copy of a disk.
-     *
      * @param guestView the contents that the guest sees
-     * @param base the contents without the overlay. On a secondary, the base is ahead of the
-     *     guest's view during lockstep, and behind it after a takeover.
+     * @param base the contents without the overlay. On a secondary, {@code base} is ahead of {@code
+     * guestView} during lockstep. After a takeover, {@code guestView} is ahead.
      */
     record DiskCopy(Contents guestView, Contents base, Marker marker) {}
 
     private final @Nullable DiskCopy[][] copies;
 
-    /** For each copy, the epoch (VM instance number) of its last completed sync. */
+    /** For each copy, the epoch of its last completed sync. */
     private final @Nullable Epoch[][] syncedEpochs;
 
     private final boolean[] hasAcknowledgedWrites;
@@ -110,8 +110,8 @@ final class DiskCopyModel {
     }
 
     /**
-     * Empties a copy for a new sync. Returns false if the command is stale, because the copy was
-     * already synced at this or a later epoch.
+     * Empties a copy for a new sync. Refuses and returns false if the copy was already synced at
+     * this or a later epoch.
      */
     boolean tryResetForSync(int server, int vm, Epoch epoch) {
         var syncedEpoch = syncedEpochs[server][vm];
@@ -155,7 +155,9 @@ final class DiskCopyModel {
 
     // Guest operations
 
-    /** Adds an unacknowledged write, unless the copy already has one. */
+    /**
+     * Simulates a guest write. The model skips it if the copy already has an unacknowledged write.
+     */
     void write(int server, int vm) {
         var copy = copyOn(server, vm);
         int usedBits = 0;
@@ -240,6 +242,7 @@ final class DiskCopyModel {
         return false;
     }
 
+    /** Returns a key for comparing states of this model. */
     List<Object> stateKey() {
         var parts = new ArrayList<Object>();
         for (var serverRow : copies) {

@@ -7,12 +7,16 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Lists the additional {@link EnabledSteps} for pairs. A pair is a VM's two replicas on two
- * servers.
+ * Lists the simulation steps that are currently possible for pairs, in addition to those from
+ * {@link EnabledSteps}. A pair is a VM's two replicas on two servers.
  */
 final class EnabledPairSteps {
     private EnabledPairSteps() {}
 
+    /**
+     * Returns the steps that are not faults. The guest acknowledges a {@code WRITE} step if the
+     * step's third argument is 1.
+     */
     static List<Step> normalSteps(World world) {
         var steps = new ArrayList<Step>();
         for (var server : world.servers) {
@@ -34,6 +38,10 @@ final class EnabledPairSteps {
         return steps;
     }
 
+    /**
+     * Returns the faults. A {@code CHECK_REPLICATION} step reports a spurious connection failure if
+     * the step's third argument is 1.
+     */
     static List<Step> faults(World world) {
         var steps = new ArrayList<Step>();
         for (var server : world.servers) {
@@ -43,8 +51,9 @@ final class EnabledPairSteps {
             for (int i = 0; i < server.hypervisor.qemus.size(); i++) {
                 steps.add(Step.of(Verb.CHECK_REPLICATION, server.index, i, 1));
             }
-            // Try to cut a pair off from the quorum while its servers stay connected. With only two
-            // servers this is impossible, because they form a quorum themselves.
+            // Try to cut a pair off from the quorum while its two servers stay connected to each
+            // other. This needs a third server. Otherwise the pair's two servers are a quorum
+            // themselves.
             if (world.servers.length > 2) {
                 steps.add(Step.of(Verb.PARTITION, server.nodeIndex()));
                 steps.add(Step.of(Verb.PARTITION, server.nodeIndex(), 1));
@@ -54,8 +63,7 @@ final class EnabledPairSteps {
     }
 
     /**
-     * Returns whether the VM's entity has work to do, because actions are pending or a replica is
-     * unhealthy.
+     * Returns whether the VM's supervisor has pending actions or must handle an unhealthy replica.
      */
     static boolean needsRetry(World world, VmState state) {
         return switch (state) {

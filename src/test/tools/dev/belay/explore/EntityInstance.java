@@ -61,9 +61,8 @@ final class EntityInstance {
     }
 
     /**
-     * Normalizes the suspicion ID of a wait for lease expiry, so that equivalent states compare
-     * equal. A server gets a new suspicion ID each time it stops responding.
-     *
+     * Normalizes a timer's suspicion ID, so that equivalent states compare equal. A server gets a
+     * new suspicion ID each time it stops responding.
      * @return 1 for the current ID, -1 for an earlier ID, or 0 if the server is already fenced
      */
     private int normalizedSuspicionId(ServerAction.AwaitLeaseExpiry leaseWait) {
@@ -76,6 +75,10 @@ final class EntityInstance {
                 : -1;
     }
 
+    /**
+     * Returns a key that is equal for equivalent instances, so that the search can skip states that
+     * it has already visited.
+     */
     List<Object> stateKey(int currentTick, int unappliedEventCount) {
         Set<Timer> relativeTimers = new HashSet<>();
         for (var timer : timers) {

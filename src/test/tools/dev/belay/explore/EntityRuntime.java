@@ -31,8 +31,10 @@ import java.util.function.Consumer;
 /**
  * Simulates the entities, which are the event-sourced actors of VMs and servers. This class passes
  * inputs to the production {@link VmStateMachine} and {@link ServerStateMachine}, appends their
- * events to the journal, and executes their actions. A disabled {@link Rule} makes it misbehave on
- * purpose.
+ * events to the journal, and executes their actions. Each {@link Rule} names a safety rule, which
+ * this class deliberately breaks if the rule is disabled.
+ *
+ * <p>The server with index {@code i} is the node with index {@code i + 1}.
  */
 final class EntityRuntime {
     /** The outcome of a journal append. Every outcome except {@code COMMITTED} stops the entity. */
@@ -160,7 +162,12 @@ final class EntityRuntime {
         events.forEach(event -> promoteWrongReplicaIfRuleDisabled(entity, event));
     }
 
-    /** Executes an additional, unsafe action if the rule that forbids it is disabled. */
+    /**
+     * Deliberately lets the wrong replica of a pair continue without its peer. If {@link
+     * Rule#SINGLE_WINNER} is disabled, this applies to the replica that was not chosen to continue.
+     * If {@link Rule#LOCKSTEP_BEFORE_PROMOTION} is disabled, it applies to a secondary that never
+     * reached lockstep.
+     */
     private void promoteWrongReplicaIfRuleDisabled(EntityInstance entity, Object event) {
         switch (event) {
             case VmEvent.SoloGranted(_, var winner, var loser, _)
@@ -173,7 +180,6 @@ final class EntityRuntime {
         }
     }
 
-    /** Checks that an entity's state matches the journal's state at the same sequence number. */
     private void checkStateMatchesJournal(EntityInstance entity) {
         if (entity.sequenceNr == world.journal.sequenceNr(entity.entityId)
                 && !entity.state.equals(world.journal.state(entity.entityId))) {
@@ -257,7 +263,7 @@ final class EntityRuntime {
 
     /**
      * Notifies a server's entity that the server has responded. Returns false if the server was not
-     * suspect.
+     * suspected of having failed.
      */
     boolean onServerResponded(EntityInstance entity) {
         if (!(entity.state instanceof ServerState.Suspect suspect)) {
@@ -275,9 +281,13 @@ final class EntityRuntime {
     }
 
     /**
-     * Delivers a timer's input. After waiting for a lease to expire, a real entity checks the
-     * server once more. In this model, that check always finds the server unreachable.
+     * Delivers a timer's input.
      *
+     * <p>After waiting for a lease to expire, a real entity checks the server once more. In this
+     * model, that check always finds the server unreachable.
+     *
+     * <p>Each suspected failure has its own timer. If {@link Rule#SEPARATE_WAIT_PER_SUSPICION} is
+     * disabled, the timer of an earlier suspicion can end the current wait.
      * @throws InvariantViolationException if the entity fences a server that has responded
      */
     void onTimer(EntityInstance entity, Object input) {
@@ -312,10 +322,6 @@ final class EntityRuntime {
         }
     }
 
-    /**
-     * Chooses when to fence the server. Fencing is immediate if the server refuses connections, or
-     * if its fence agent is due to be called. Otherwise it waits for the lease to expire.
-     */
     private ServerInput.FencingMode fencingMode(EntityInstance entity) {
         int server = entity.entityId.index();
         boolean connectionRefused =
@@ -333,9 +339,8 @@ final class EntityRuntime {
 
     /**
      * Builds the input that reports the server as lost, and passes it to the handler.
-     *
-     * @throws InvariantViolationException if the server is then fenced although most servers are
-     *     unreachable
+     * @throws InvariantViolationException if the server is fenced although most servers are
+     * unreachable, which {@link Rule#NO_MASS_FENCING} forbids
      */
     private void reportLoss(
             EntityInstance entity, ServerState.Live live, Consumer<ServerInput.Lost> handler) {
@@ -512,7 +517,6 @@ final class EntityRuntime {
         return (int) wait.toSeconds();
     }
 
-    /** Makes the hypervisor report a disk failure or a guest panic. */
     void reportDiskFailureOrPanic(ServerModel server, QemuModel qemu, boolean isDiskFailure) {
         if (world.jvmStates[server.nodeIndex()] != World.JvmState.DOWN && !qemu.starting()) {
             if (isDiskFailure) {

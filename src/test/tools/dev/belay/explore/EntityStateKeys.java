@@ -20,7 +20,7 @@ final class EntityStateKeys {
     static Object of(VmState state) {
         return switch (state) {
             case VmState.Present present -> withVm(present, withoutDiagnostics(present.vm()));
-            // The model never reuses the disks of a deleted VM.
+            // Drop the disks of a deleted VM, because the model never reuses them.
             case VmState.Absent(var lastEpoch, _) -> new VmState.Absent(lastEpoch);
         };
     }

@@ -32,8 +32,8 @@ final class FairScheduler {
     private static final int MAX_CONVERGENCE_ROUNDS = 400;
 
     /**
-     * Multiplies the detection time when a server is up but its node process has crashed, so that
-     * the process has time to restart.
+     * The detection time is multiplied by this factor if only the node process has crashed. The
+     * longer wait lets the process restart.
      */
     private static final int RESTART_GRACE_FACTOR = 5;
 
@@ -57,6 +57,7 @@ final class FairScheduler {
         unreachableTicks = new int[world.servers.length];
     }
 
+    /** Node 0 is the witness, and node i + 1 is server i. */
     void repairAllFaults() {
         if (world.disarmPeriod.isPresent()) {
             takeStep(Verb.ARM);
@@ -94,8 +95,8 @@ final class FairScheduler {
     }
 
     /**
-     * Returns whether the server is shutting down or has signed off, so that it needs a reboot to
-     * rejoin.
+     * Returns whether the server has begun or completed a graceful shutdown. Such a server needs a
+     * reboot to rejoin.
      */
     static boolean isShuttingDown(ServerModel server) {
         return server.incarnationState instanceof IncarnationState.Leaving
@@ -230,7 +231,7 @@ final class FairScheduler {
                 && !server.hypervisor.qemus.isEmpty();
     }
 
-    /** Lets each guest write to its disk, and lets each replica check its peer. */
+    /** Lets each replica check its peer, and lets each guest write to its disk. */
     private void stepPairs() {
         for (var server : world.servers) {
             for (int vm = 0; vm < world.config.vms().size(); vm++) {
@@ -258,7 +259,6 @@ final class FairScheduler {
         }
     }
 
-    /** Delivers all messages and completes all pending operations. */
     private void drainMessagesAndWork() {
         int deliveredCount = 0;
         boolean progressed = true;
@@ -324,6 +324,7 @@ final class FairScheduler {
         }
     }
 
+    /** Takes the step if it is currently possible, and returns whether it was taken. */
     boolean takeStep(Verb verb, int... args) {
         var step = Step.of(verb, args);
         return stepFilter.test(step) && stepper.take(step);

@@ -196,6 +196,7 @@ final class HypervisorModel {
         }
     }
 
+    /** Simulates a bug in which a terminating replica releases its buffered output. */
     private void leakBufferedOutputIfRuleDisabled(World world, ReplicaId upTo) {
         if (server.config.isEnabled(Rule.BLOCK_OUTPUT_BEFORE_TERMINATION)) {
             return;
@@ -296,7 +297,7 @@ final class HypervisorModel {
     }
 
     /**
-     * Prepares the local disk copy for booting, and returns false if it is incomplete or missing.
+     * Prepares the local disk copy for booting. Returns false if the copy is incomplete or missing.
      */
     private boolean prepareDisk(World world, ReplicaId replicaId, DiskHistory history) {
         if (!server.config.hasPairs()) {

@@ -45,6 +45,10 @@ enum InitialState {
         return label;
     }
 
+    /**
+     * Puts the VM's server into maintenance and runs the cluster until the VM is about to sync to
+     * its target.
+     */
     private static void beginMigration(World world, FairScheduler scheduler) {
         var replicaId = ReplicaIds.current(world.journal.vmState(0)).orElseThrow();
         scheduler.stepFilter = _ -> !(world.journal.vmState(0) instanceof VmState.Syncing);
@@ -54,6 +58,7 @@ enum InitialState {
         }
     }
 
+    /** Drives a new world into this state. */
     void setUp(World world, Stepper stepper) {
         var scheduler = new FairScheduler(world, stepper);
         if (this == ABOUT_TO_SYNC) {

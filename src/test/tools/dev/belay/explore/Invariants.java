@@ -13,9 +13,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The safety and liveness invariants of a simulated cluster. A replica is a VM's process on one
- * server. It is active if its output can reach clients, and it needs the VM's current {@link
- * ReplicaId}.
+ * The safety and liveness invariants of a simulated cluster. A replica (a VM's process on one
+ * server) is active if its output can reach clients. An active replica must have the VM's current
+ * {@link ReplicaId}.
  *
  * <p>Two further invariants are checked when events are stored: epochs never decrease, and
  * replaying the journal yields the live state.
@@ -26,9 +26,9 @@ final class Invariants {
     private Invariants() {}
 
     /**
-     * Checks safety after each step. A VM must never have two active replicas. A replica must also
-     * not be active after its run right has been reassigned; this catches a premature failover even
-     * before the new replica runs.
+     * Checks two safety invariants after each step. A VM must never have two active replicas. A
+     * replica must not be active after its permission to run has been reassigned. The second
+     * invariant catches a premature failover even before the new replica runs.
      */
     static void check(World world) {
         for (int vmIndex = 0; vmIndex < world.config.vms().size(); vmIndex++) {
@@ -75,7 +75,10 @@ final class Invariants {
         }
     }
 
-    /** Checks that a mirror has every acknowledged write until the journal marks it outdated. */
+    /**
+     * Checks that a mirror has every acknowledged write, unless the journal has marked the mirror
+     * as outdated.
+     */
     private static void checkMirrorIsUpToDate(World world, VmState.Present state, int vmIndex) {
         var mirror =
                 state instanceof VmState.Running running ? running.vm().mirror() : Optional.<ReplicaId>empty();
@@ -88,8 +91,8 @@ final class Invariants {
     }
 
     /**
-     * Checks a disk copy that the journal lists as up to date. If its server marks it as
-     * incomplete, the VM could never start from it.
+     * Checks that a disk copy is complete if the journal lists it as up to date. A VM cannot start
+     * from an incomplete copy.
      */
     private static void checkCopyIsComplete(World world, int serverIndex, int vmIndex) {
         if (world.diskCopies.isIncomplete(serverIndex, vmIndex)) {
@@ -108,8 +111,8 @@ final class Invariants {
     }
 
     /**
-     * Checks that this replica may send output. Either it or its connected lockstep peer must hold
-     * the current run right.
+     * Checks that this replica may send output. Either it or its connected lockstep peer must have
+     * the VM's current replica ID.
      */
     static void checkOutputAllowed(World world, ServerModel server, QemuModel qemu) {
         var state = world.journal.vmState(world.config.vmIndex(qemu.replicaId().vm()));
@@ -154,8 +157,8 @@ final class Invariants {
     }
 
     /**
-     * Describes each VM that is not in its desired state, and each unexpected or missing process or
-     * memory reservation. Returns empty if there are none.
+     * Describes all deviations from the desired state, if any: VMs in the wrong state, and
+     * processes or memory reservations that are unexpected or missing.
      */
     static Optional<String> livenessViolation(World world) {
         var deviations = findDeviations(world);

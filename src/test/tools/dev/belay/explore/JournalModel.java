@@ -21,10 +21,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Models the replicated journal. It holds the state and sequence number of each VM entity and
- * server entity. It also tracks the status of each server's incarnation (generation number), which
- * it needs to check the preconditions (guards) of events. Appends are assumed to be atomic; the
- * real journal's tests verify that.
+ * Models the replicated journal. Each VM and each server has an entity (event-sourced actor), whose
+ * state and sequence number this model holds. Appends are assumed to be atomic; the real journal's
+ * tests verify that.
+ *
+ * <p>The model also tracks each server's incarnation, a number that grows whenever the server is
+ * admitted again. The guards (preconditions) of events are checked against these numbers.
+ *
+ * <p>Each {@link Rule} is a safety mechanism that a test can disable.
  */
 final class JournalModel {
     private final WorldConfig config;
@@ -42,7 +46,7 @@ final class JournalModel {
      */
     private final List<Set<ServerName>> unnoticedStaleServers;
 
-    /** If set, collects every state transition. */
+    /** If not null, this set collects every state transition. */
     @Nullable Set<String> transitions;
 
     JournalModel(WorldConfig config) {
@@ -87,7 +91,7 @@ final class JournalModel {
     }
 
     /**
-     * Returns the VM's state as its entity sees it. If a rule such as {@link
+     * Returns the VM's state as its entity sees it. If a safety mechanism such as {@link
      * Rule#MARK_LOSER_DISK_OUTDATED} is disabled, some stale disk copies are marked as up to date.
      */
     VmState stateSeenByEntity(int vmIndex, VmState state) {
@@ -128,7 +132,6 @@ final class JournalModel {
         return latestIncarnations[serverIndex];
     }
 
-    /** Returns whether this incarnation is the latest and is not fenced. */
     boolean isCurrent(int serverIndex, Incarnation incarnation) {
         return incarnation.equals(latestIncarnations[serverIndex])
                 && incarnation.isAfter(fencedIncarnations[serverIndex]);

@@ -33,7 +33,7 @@ sealed interface Message {
     record LeaseReply(int server, Incarnation incarnation, boolean granted, int requestedAt)
             implements Message {}
 
-    /** A journal append whose writer has timed out. It may still be committed. */
+    /** A journal append that may be committed even though its writer has timed out. */
     record LateAppend(EntityId entityId, int expectedSequenceNr, List<Object> events) implements Message {}
 
     record EntityId(boolean isVm, int index) {}

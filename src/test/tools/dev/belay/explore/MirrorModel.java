@@ -7,7 +7,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Models the synchronous replication of a guest's disk writes to its mirror, which is a disk copy
- * on another server.
+ * on another server. If the local disk fails, the guest <em>borrows</em> the mirror's disks: it
+ * uses only the remote copy.
  */
 final class MirrorModel {
     private final World world;
@@ -43,7 +44,11 @@ final class MirrorModel {
                         || mirror.role().equals(new QemuRole.MigrationReceived(qemu.replicaId())));
     }
 
-    /** Throws if the guest's write would reach a disk that another running guest also uses. */
+    /**
+     * Throws if the guest's write would reach a disk that another running guest also uses. {@link
+     * Rule#BLOCK_LOSER_WRITES} prevents this by disconnecting the former primary from the disk
+     * after a takeover.
+     */
     void checkForSecondWriter(QemuModel qemu) {
         var mirrorServer =
                 world.config.isEnabled(Rule.BLOCK_LOSER_WRITES)
@@ -62,7 +67,11 @@ final class MirrorModel {
         }
     }
 
-    /** Replicates the pending writes, and returns whether they may be acknowledged to the guest. */
+    /**
+     * Replicates the pending writes, and returns whether they may be acknowledged to the guest.
+     * {@link Rule#PRIMARY_WAITS_AFTER_PEER_LOSS} forbids acknowledging writes that have not reached
+     * the mirror.
+     */
     boolean replicateWrites(QemuModel qemu) {
         if (qemu.isSuspendedOrPaused()) {
             return false;
@@ -81,8 +90,9 @@ final class MirrorModel {
     }
 
     /**
-     * Reports the mirror as lost if a write cannot reach it, and returns whether a loss was
-     * reported. Unlike a heartbeat timeout, this does not close the connection.
+     * Models a failed write to the mirror, and returns whether the mirror was reported as lost.
+     * Unlike a heartbeat timeout, a failed write leaves the connection to the mirror open.
+     * @param spuriousFailure whether to report a loss even if the mirror is reachable
      */
     boolean reportMirrorLossIfUnreachable(QemuModel qemu, boolean spuriousFailure) {
         if (qemu.isSuspendedOrPaused()

@@ -5,8 +5,10 @@ import dev.belay.explore.World.JvmState;
 import java.util.List;
 
 /**
- * Applies the simulation steps that affect nodes and their processes; see {@link Step.Verb} for
- * their meaning. Each method returns whether its step was applicable.
+ * Applies the simulation steps that affect nodes and their processes. Each method returns whether
+ * its step was applicable. Node 0 is the witness, and node {@code n + 1} runs on server {@code n}.
+ * A step's operand {@code a} selects the node or server. The meaning of operand {@code b} depends
+ * on the {@link Step.Verb}.
  */
 final class NodeSteps {
     private final World world;
@@ -17,6 +19,11 @@ final class NodeSteps {
         this.entityRuntime = entityRuntime;
     }
 
+    /**
+     * Applies a step to node {@code a}. For {@code POWER_OFF} and {@code POWER_ON}, {@code a} is a
+     * server index instead. For {@code PARTITION}, {@code b == 1} leaves the node connected to both
+     * partitions.
+     */
     boolean applyNodeStep(Step step) {
         int node = step.a();
         return switch (step.verb()) {
@@ -112,6 +119,9 @@ final class NodeSteps {
         return true;
     }
 
+    /**
+     * Applies a step to the processes on server {@code a}, where {@code b} is the index of a QEMU.
+     */
     boolean applyProcessStep(Step step) {
         var server = world.servers[step.a()];
         var qemus = server.hypervisor.qemus;
@@ -160,7 +170,8 @@ final class NodeSteps {
                 yield true;
             }
             case POWER_OFF_GUEST -> {
-                // Lockstep replicas power off together, so only the primary reports it.
+                // Both guests of a lockstep pair power off together. Only the primary reports the
+                // power-off.
                 if (qemu.role().isLockstepPrimary()) {
                     entityRuntime.onGuestPoweredOff(server, qemu);
                 } else if (!qemu.role().isLockstepSecondary()) {
@@ -183,8 +194,8 @@ final class NodeSteps {
     }
 
     /**
-     * Suspends or resumes all processes on the server. Resumed guests run immediately, whereas
-     * watchdogs with expired deadlines fire only on the next tick.
+     * Suspends or resumes all processes on the server. After a resume, guests run immediately. A
+     * watchdog whose deadline has expired does not fire until the next tick.
      */
     private boolean setSuspended(ServerModel server, boolean suspended) {
         int node = server.nodeIndex();

@@ -11,13 +11,16 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Models one server's hypervisor operations on a pair. A pair is a VM's two replicas on two
- * servers. The operations are preparing a secondary, syncing it, and continuing alone ("going
- * solo"). This class also models how COLO, QEMU's lockstep mode, buffers the primary's output.
+ * Models one server's hypervisor operations on a pair, which is a VM's two replicas on two servers.
+ * The server can prepare a secondary, sync it, and go solo. Going solo means continuing without the
+ * peer, which is then called the loser. This class also models how COLO, QEMU's lockstep mode,
+ * buffers the primary's output.
  *
  * <p>A mirror is a secondary that holds only the disks. A guest whose local disk has failed borrows
- * the mirror's disks, and the mirror is then called the lender. In each operation, an {@code
- * outcome} of 0 simulates success, and 1 and 2 simulate different failures.
+ * the mirror's disks, and the mirror is then called the disk lender.
+ *
+ * <p>In each operation, an {@code outcome} of 0 simulates success. The values 1 and 2 simulate
+ * different failures. A {@link Rule} is a safety mechanism that a test can disable.
  */
 final class PairModel {
     private static final PairAddress LOCKSTEP_ADDRESS =
@@ -72,7 +75,11 @@ final class PairModel {
                         .isSuspendedOrPaused();
     }
 
-    /** Returns whether the guest's output reaches its tap device. */
+    /**
+     * Returns whether the guest's output reaches its tap device. With {@link
+     * Rule#PRIMARY_WAITS_AFTER_PEER_LOSS}, a primary's output is held back while it cannot
+     * replicate to its secondary.
+     */
     boolean emitsOutput(QemuModel qemu) {
         return switch (qemu.role()) {
             case QemuRole.Alone _, QemuRole.SyncSource _, QemuRole.TakingOver _ ->
@@ -99,7 +106,10 @@ final class PairModel {
 
     // Guest activity
 
-    /** Simulates a disk write by the guest. */
+    /**
+     * Simulates a disk write. Without {@link Rule#BLOCK_LOSER_WRITES}, a primary can write to the
+     * disk of a secondary even after that secondary has taken over.
+     */
     void simulateGuestWrite(QemuModel qemu) {
         int vmIndex = world.config.vmIndex(qemu.replicaId().vm());
         var role = qemu.role();
@@ -136,7 +146,10 @@ final class PairModel {
         return serverOf(qemu.role().peer().orElseThrow());
     }
 
-    /** Acknowledges the guest's writes to clients, if its output can reach them. */
+    /**
+     * Acknowledges the guest's writes to clients, if its output can reach them. Without the rule
+     * {@code ONLY_IPV4}, IPv6 output bypasses COLO's buffer.
+     */
     void acknowledgeWrites(QemuModel qemu) {
         int vmIndex = world.config.vmIndex(qemu.replicaId().vm());
         if (qemu.role().needsMirrorToAcknowledgeWrites()
@@ -333,7 +346,10 @@ final class PairModel {
                 && peer.role().equals(work.expectedTargetRole());
     }
 
-    /** Finishes copying, after which both servers have the same state. */
+    /**
+     * Finishes copying, after which both servers have the same state. Without {@link
+     * Rule#DISK_SYNC_BEFORE_LOCKSTEP}, the disks are left unsynced.
+     */
     private void finishCopy(PendingWork.Sync work, QemuModel qemu) {
         if (!isSecondaryReady(work)) {
             failSync(work, asStandalone(qemu), true);
@@ -403,8 +419,8 @@ final class PairModel {
     }
 
     private void completeSync(PendingWork.Sync work, QemuModel qemu) {
-        // Only lockstep needs this check. A mirror cannot miss a write, because writes now block
-        // while it is unreachable.
+        // Only lockstep needs this connection check. A mirror cannot miss any writes from this
+        // stage on, because writes block while the mirror is unreachable.
         if (work.purpose() == PairPurpose.LOCKSTEP && !isConnected(qemu)) {
             failSync(work, asStandalone(qemu), true);
             return;
@@ -414,7 +430,10 @@ final class PairModel {
         report(new ReplicaInput.SyncCompleted(work.replicaId(), work.secondary(), List.of()));
     }
 
-    /** Reports a failed sync, and stores the updated process unless it is null. */
+    /**
+     * Reports a failed sync.
+     * @param updated the replica's new state, or null to leave it unchanged
+     */
     private void failSync(PendingWork.Sync work, @Nullable QemuModel updated, boolean rolledBack) {
         localServer.pendingWork.remove(work);
         if (updated != null) {
@@ -452,8 +471,8 @@ final class PairModel {
     }
 
     /**
-     * Switches the guest to its mirror without waiting for the journal, if {@link
-     * Rule#MARK_FAILED_DISK_OUTDATED_FIRST} is disabled.
+     * Simulates a bug if {@link Rule#MARK_FAILED_DISK_OUTDATED_FIRST} is disabled: the guest
+     * switches to its mirror without waiting for the journal.
      */
     void onDiskFailure(QemuModel qemu) {
         if (qemu.role() instanceof QemuRole.Mirrored
@@ -479,7 +498,7 @@ final class PairModel {
 
     void goSolo(PendingWork.GoSolo work, int outcome) {
         var replicaId = work.replicaId();
-        // Continuing alone cancels any sync in progress.
+        // Going solo cancels any sync in progress.
         localServer.pendingWork.removeIf(pending ->
                 pending instanceof PendingWork.Sync sync && sync.replicaId().equals(replicaId));
         var qemu = localServer.hypervisor.find(replicaId);
@@ -563,8 +582,9 @@ final class PairModel {
     }
 
     /**
-     * Handles a lockstep replica that resumes after a pause. Its peer may have taken over in the
-     * meantime, so the peer is treated as lost.
+     * Handles a lockstep replica that resumes after a pause, during which its peer may have taken
+     * over. With {@link Rule#BLOCK_OUTPUT_BEFORE_RESUME}, the replica treats its peer as lost and
+     * blocks its own output.
      */
     void onResumed(QemuModel qemu) {
         if (qemu.role().isLockstepConfirmed()
@@ -574,8 +594,8 @@ final class PairModel {
     }
 
     /**
-     * Blocks the replica's output and reports the loss. The VM's entity then decides which replica
-     * continues.
+     * Blocks the replica's output and reports the loss. The VM's supervisor then decides which
+     * replica continues.
      */
     void onPeerLost(ReplicaId replicaId, ReplicaId peer) {
         var qemu = localServer.hypervisor.find(replicaId);

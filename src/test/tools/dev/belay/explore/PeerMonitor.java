@@ -9,10 +9,12 @@ import java.util.Optional;
  * Models how a replica monitors its peer's heartbeats. It wraps the production {@link
  * PeerSilenceDetector}, with one second per tick.
  *
+ * <p>A replica can extend its own watchdog deadline by asking the peer to confirm that lockstep is
+ * intact.
  * @param detector empty on a secondary until the first heartbeat arrives, because the primary may
- *     not be in lockstep yet
- * @param extensionRequestedAt the tick at which this replica asked its peer to vouch (to confirm that
- *     lockstep is intact), if the reply is still in flight
+ * not be in lockstep yet
+ * @param extensionRequestedAt the tick at which the replica asked for an extension, or empty if no
+ * reply is outstanding
  */
 record PeerMonitor(
         ActivePair pair, Optional<PeerSilenceDetector> detector, Optional<Integer> extensionRequestedAt) {
@@ -29,7 +31,6 @@ record PeerMonitor(
                 Optional.empty());
     }
 
-    /** Returns the previous monitor if the pair is unchanged, and the current monitor otherwise. */
     static PeerMonitor keepIfSamePair(PeerMonitor previous, PeerMonitor current) {
         return previous.pair.local().equals(current.pair.local())
                         && previous.pair.peer().equals(current.pair.peer())

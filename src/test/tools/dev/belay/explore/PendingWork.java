@@ -24,9 +24,7 @@ sealed interface PendingWork {
     record PrepareSecondary(ReplicaId replicaId, ReplicaId primary, PairPurpose purpose)
             implements PendingWork {}
 
-    /**
-     * Waits on the secondary's server for the sync to complete, and then reports the completion.
-     */
+    /** Runs on the secondary's server, and reports when the sync has completed. */
     record AwaitSync(ReplicaId replicaId, ReplicaId primary) implements PendingWork {}
 
     /**

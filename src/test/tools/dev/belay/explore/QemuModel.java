@@ -7,17 +7,16 @@ import io.soabase.recordbuilder.core.RecordBuilder;
  * Models one replica together with its watchdog. A replica is a VM's process on one server: QEMU,
  * or the storage daemon of a disk mirror. The watchdog is its parent process, and pauses or kills
  * it when the server's lease expires.
- *
- * @param starting whether the start is unfinished. A node process that restarts kills such
- *     replicas.
- * @param suspended whether an injected SIGSTOP has stopped the replica
+ * @param starting whether the replica has not finished starting, in which case a node restart kills
+ * it
+ * @param suspended whether an injected SIGSTOP has suspended the replica
  * @param paused whether the watchdog has paused the replica
  * @param watchdog the watchdog's state. A stopped watchdog neither fires nor receives lease grants.
  * @param deadline when the watchdog fires, by the server's clock
  * @param outputOpenUntil the tick until which the packet filter passes guest output
  * @param outputBlocked whether output is blocked regardless of the lease
- * @param lockstepCommitted whether the server has been notified that the journal has recorded
- *     lockstep
+ * @param lockstepCommitted whether the server has learned that the start of lockstep is in the
+ * cluster log
  */
 @RecordBuilder
 record QemuModel(
@@ -35,8 +34,8 @@ record QemuModel(
         RUNNING,
         STOPPED,
         /**
-         * The watchdog is dead but QEMU survived. This requires {@link Rule#WATCHDOG} to be
-         * disabled.
+         * The watchdog is dead but QEMU survived. This state is reachable only if {@link
+         * Rule#WATCHDOG} is disabled.
          */
         KILLED
     }
@@ -146,9 +145,8 @@ record QemuModel(
 
     /**
      * Applies an injected SIGCONT.
-     *
-     * @param staysPaused false to simulate a bug in which the signal also ends a pause by the
-     *     watchdog
+     * @param staysPaused false to simulate a bug in which the signal also resumes a replica that
+     * the watchdog has paused
      */
     QemuModel afterSigcont(boolean staysPaused) {
         return paused && !staysPaused
@@ -176,8 +174,8 @@ record QemuModel(
     }
 
     /**
-     * Extends the deadline because the peer has vouched (confirmed) that lockstep is intact. This
-     * never resumes a paused replica.
+     * Extends the deadline because the peer has confirmed that lockstep is intact. This never
+     * resumes a paused replica.
      */
     QemuModel extendedByPeer(int expiry) {
         return paused ? this : extendedByLeaseGrant(expiry);

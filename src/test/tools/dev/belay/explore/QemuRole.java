@@ -6,8 +6,10 @@ import java.util.Optional;
 
 /**
  * The actual replication state of a simulated QEMU. It is more detailed than the role that the node
- * has persisted. In an "unconfirmed" role, QEMU has reached the state, but the node process has not
- * observed that yet.
+ * has persisted.
+ *
+ * <p>The prefix {@code Unconfirmed} means that QEMU has entered the role, but the node process has
+ * not observed that yet.
  */
 sealed interface QemuRole {
     record Alone() implements QemuRole {}
@@ -22,7 +24,9 @@ sealed interface QemuRole {
     /** A secondary that has received neither memory nor disks yet. */
     record SyncTarget(ReplicaId primary) implements QemuRole {}
 
-    /** The secondary's disk copy still counts as incomplete in this role. */
+    /**
+     * A secondary whose disk copy counts as incomplete until the node process observes this role.
+     */
     record UnconfirmedSecondary(ReplicaId primary) implements QemuRole {}
 
     record Secondary(ReplicaId primary) implements QemuRole {}
@@ -33,17 +37,17 @@ sealed interface QemuRole {
     record UnconfirmedMirrored(ReplicaId secondary) implements QemuRole {}
 
     /**
-     * Writes are acknowledged only once the mirror has them.
-     *
+     * A guest whose disk is mirrored. A write is acknowledged only after the mirror has received
+     * it.
      * @param disconnected whether the connection to the mirror is permanently closed, so that
-     *     writes hang
+     * writes hang
      */
     record Mirrored(ReplicaId secondary, boolean disconnected) implements QemuRole {}
 
     /**
-     * The guest has abandoned its local disk and uses only the mirror.
-     *
-     * @param diskLender the mirror whose disks the guest borrows
+     * A guest that has abandoned its local disks and borrows the mirror's disks instead, over the
+     * network.
+     * @param diskLender the mirror
      * @param disconnected whether the connection to the mirror is permanently closed
      */
     record BorrowingDisks(ReplicaId diskLender, boolean disconnected) implements QemuRole {}
@@ -51,7 +55,10 @@ sealed interface QemuRole {
     /** The guest has migrated to the server whose disks it borrowed, and never resumes here. */
     record MigratedToDiskLender(ReplicaId diskLender) implements QemuRole {}
 
-    /** A mirror whose disks are borrowed. It is ready for the guest to migrate to its server. */
+    /**
+     * A mirror whose disks are borrowed, and whose server is ready to receive the guest by
+     * migration.
+     */
     record MirrorAwaitingGuest(ReplicaId primary) implements QemuRole {}
 
     /** A process that stores a disk copy and runs no guest. The copy may be incomplete. */
@@ -113,14 +120,13 @@ sealed interface QemuRole {
                 || this instanceof MirrorAwaitingGuest;
     }
 
-    /** Returns whether this replica has opened the VM's shared disks. */
     default boolean hasOpenedSharedDisks() {
         return !hasNoGuest() && !(this instanceof MigrationReceived);
     }
 
     /**
-     * Returns whether the guest is paused until the cluster decides whether it resumes on the
-     * source or the target.
+     * Returns whether the guest is paused at the end of a migration. The pause lasts until the
+     * cluster chooses the server on which the guest resumes.
      */
     default boolean isPausedForMigration() {
         return this instanceof UnconfirmedMigrationSent

@@ -4,10 +4,14 @@ import dev.belay.explore.Step.Verb;
 import java.util.Optional;
 import java.util.random.RandomGenerator;
 
-/** Generates random simulation steps for pairs. A pair is a VM's two replicas on two servers. */
+/**
+ * Generates random simulation steps for pairs. A pair is a VM's two replicas on two servers. {@link
+ * Verb} documents the steps and their integer arguments.
+ */
 final class RandomPairSteps {
     private final World world;
     private final RandomGenerator random;
+    /** A possible fault is injected with probability 1 / faultRarity. */
     private final int faultRarity;
 
     RandomPairSteps(World world, RandomGenerator random, int faultRarity) {
@@ -49,8 +53,9 @@ final class RandomPairSteps {
     }
 
     private Optional<Step> randomFault() {
-        // Try to cut a pair off from the quorum while its servers stay connected. With only two
-        // servers this is impossible, because they form a quorum themselves.
+        // Try to cut a pair off from the quorum while its servers stay connected to each other.
+        // This needs more than two servers, or else the pair's servers would form a quorum
+        // themselves.
         if (world.servers.length > 2 && random.nextInt(4) == 0) {
             return Optional.of(
                     Step.of(

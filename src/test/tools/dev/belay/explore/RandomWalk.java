@@ -44,7 +44,6 @@ final class RandomWalk {
         world.journal.transitions = transitions;
         stepper = new Stepper(world);
         random = RandomGeneratorFactory.of("L64X128MixRandom").create(seed);
-        // Vary the fault rate between runs.
         faultRarity = 1 << random.nextInt(6);
         pairSteps = new RandomPairSteps(world, random, faultRarity);
     }
@@ -118,7 +117,11 @@ final class RandomWalk {
         }
     }
 
-    /** Randomly injects other steps, and returns whether the scheduled step may run now. */
+    /**
+     * Randomly injects other steps, and returns whether the scheduled step may run now. The step's
+     * argument {@code a} is a message ID for DELIVER. For COMPLETE_OPERATION, {@code a} is a server
+     * and {@code b} is the index of its pending operation.
+     */
     private boolean disturbAndAllow(Map<Integer, Integer> deliveryTicks, Step step) {
         int roll = random.nextInt(25 * faultRarity);
         if (roll == 0) {
@@ -204,6 +207,7 @@ final class RandomWalk {
         }
     }
 
+    /** Returns a step of any kind, or empty if the chosen kind is skipped or impossible now. */
     private Optional<Step> randomStep() {
         int roll = random.nextInt(1000);
         if (roll < 440) {
@@ -277,6 +281,10 @@ final class RandomWalk {
         return stepOf(Verb.DELIVER, envelope.id(), 0, random.nextInt(4) == 0 ? 1 : 0);
     }
 
+    /**
+     * Completes a hypervisor operation. The outcome is 0 for success, 1 for failure, or 2 for a
+     * partial failure.
+     */
     private Optional<Step> completeOperationStep() {
         var server = world.servers[random.nextInt(serverCount())];
         if (server.pendingWork.isEmpty()) {
@@ -307,6 +315,7 @@ final class RandomWalk {
                 random.nextInt(entity.timers.size()));
     }
 
+    /** Returns a step that undoes a fault. */
     private Optional<Step> repairStep() {
         int node = random.nextInt(world.jvmStates.length);
         int server = random.nextInt(serverCount());
@@ -355,8 +364,8 @@ final class RandomWalk {
     }
 
     /**
-     * Returns a random operator action. If automatic failover is disabled, the action always
-     * reenables it, because the walk explores few states without failover.
+     * Returns a random operator action. If automatic failover is disarmed, the action is always
+     * ARM, because the walk explores few states without failover.
      */
     private Step operatorStep() {
         if (world.disarmPeriod.isPresent()) {
@@ -368,6 +377,10 @@ final class RandomWalk {
                         Verb.SET_LEASE_DURATION, random.nextInt(serverCount()), random.nextInt(2));
     }
 
+    /**
+     * Returns a step that injects a fault. STOP stops an entity, whereas STOP_QEMU and
+     * STOP_WATCHDOG freeze a process.
+     */
     private Optional<Step> faultStep() {
         int node = random.nextInt(world.jvmStates.length);
         int server = random.nextInt(serverCount());
@@ -407,7 +420,10 @@ final class RandomWalk {
                 random.nextInt(3));
     }
 
-    /** Returns a step that correctly detects an unreachable server, if there is any. */
+    /**
+     * Returns a step that detects a server that really is unreachable, or empty if there is no such
+     * server.
+     */
     private Optional<Step> failureDetectionStep() {
         for (var server : world.servers) {
             if (!world.isRunning(server.nodeIndex()) || world.isIsolated(server.nodeIndex())) {

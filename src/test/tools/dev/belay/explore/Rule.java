@@ -7,12 +7,14 @@ import java.util.Set;
 
 /**
  * The safety rules (see safety.md) that Belay's model checker can disable, to show that each rule
- * is necessary. Each constant's comment describes what happens <em>without</em> the rule. Disabling
- * a rule changes only the model, never the production code.
+ * is necessary. Each constant's comment describes what happens <em>without</em> the rule. A
+ * constant's first argument is the fixed label that saved traces and command lines use. The second
+ * lists the rule's sections in safety.md. Disabling a rule changes only the model, never the
+ * production code.
  *
- * <p>When a pair of replicas splits, the winner continues alone and the loser is killed. A replica
- * vouches for its peer by confirming that both still run in lockstep, which extends the peer's
- * watchdog deadline.
+ * <p>A replica is a VM's process on one server. When a pair of replicas splits, the winner
+ * continues alone ("solo") and the loser is killed. A replica vouches for its peer by confirming
+ * that both still run in lockstep, which extends the peer's watchdog deadline.
  */
 public enum Rule {
     /** The journal accepts an event with a sequence number that is already used. */
@@ -31,11 +33,11 @@ public enum Rule {
     LEASE_STARTS_AT_REQUEST("LEASE_FROM_SENDING", "8"),
     /** The watchdog does nothing at its deadline. */
     WATCHDOG("LEASH", "9"),
-    /** A grant extends the watchdog deadlines of all incarnations. */
+    /** A lease renewal extends the watchdog deadlines of all incarnations. */
     WATCHDOG_PER_INCARNATION("LEASH_BY_INCARNATION", "9"),
     /** A restarted node process gives a full lease to each replica that it finds running. */
     REATTACH_KEEPS_DEADLINE("ADOPTION_EXTENDS_NOTHING", "9"),
-    /** The packet filter passes guest output without a grant. */
+    /** The packet filter passes guest output without a valid lease. */
     PACKET_FILTER("GATE", "10"),
     /** A start skips the lease check and sets a new watchdog deadline. */
     LEASE_BEFORE_START("LEASE_BEFORE_START", "11"),
@@ -57,13 +59,19 @@ public enum Rule {
     SEPARATE_WAIT_PER_SUSPICION("DOUBTS_HAVE_NUMBERS", "13"),
     /** A suspect server is fenced even if it has responded in the meantime. */
     RESPONSE_CLEARS_SUSPICION("HEARD_ENDS_DOUBT", "13"),
-    /** A signal can resume a process that the watchdog paused, and its output is not blocked. */
+    /**
+     * A signal can resume a process that the watchdog paused, and that process can then send
+     * output.
+     */
     WATCHDOG_PAUSE_SURVIVES_SIGNALS("STAYS_PAUSED", "9"),
     /** A suspect server can still renew its lease and be assigned VMs. */
     NO_LEASES_OR_VMS_FOR_SUSPECTS("DOUBT_REFUSES", "13"),
     /** Servers are fenced even if most of them became unreachable together. */
     NO_MASS_FENCING("FREEZE", "16"),
-    /** The highest started epoch is lost when the node process exits. */
+    /**
+     * The epoch floor, the highest epoch that the server has started, is lost when the node process
+     * exits.
+     */
     PERSIST_EPOCH_FLOOR("FLOOR_ON_DISK", "19"),
     /** A node process that restarts forgets that it has cleaned up its incarnation. */
     PERSIST_CLEANUP("CLEAN_ON_DISK", "1"),
@@ -72,8 +80,8 @@ public enum Rule {
     /** A shared disk is written without its lock. */
     DISK_LOCK("DISK_LOCK", "21"),
     /**
-     * The fence agent may falsely report a server as off. Belay assumes that such reports are true,
-     * but cannot enforce it.
+     * The fence agent may falsely report a server as off. This rule is an assumption, which Belay
+     * cannot enforce.
      */
     RELIABLE_FENCE_AGENT("HONEST_AGENT", "15"),
     /**
@@ -99,11 +107,11 @@ public enum Rule {
     /** Lockstep replicas ignore the lease, the watchdog and the packet filter. */
     ENFORCE_LEASE_IN_LOCKSTEP("LEASH_IN_LOCKSTEP", "14, 22", ProtectionLevel.SYSTEM),
     /**
-     * Lease expiry is taken as proof that a lockstep replica has stopped, although its peer may
-     * vouch for it.
+     * Lease expiry is taken as proof that a lockstep replica has stopped. In fact, the replica
+     * keeps running while its peer vouches for it.
      */
     NO_LEASE_PROOF_IN_LOCKSTEP("LEASE_PROOF_OF_A_PAIR", "14", ProtectionLevel.SYSTEM),
-    /** A peer's vouch resumes a replica that the watchdog paused. */
+    /** A replica that the watchdog paused resumes when its peer vouches for it. */
     RESUME_REQUIRES_LEASE("WOKEN_BY_THE_QUORUM", "14", ProtectionLevel.SYSTEM),
     /** A paused lockstep replica resumes without its output being blocked. */
     BLOCK_OUTPUT_BEFORE_RESUME("WAKES_MUTE", "10", ProtectionLevel.SYSTEM),
@@ -123,7 +131,7 @@ public enum Rule {
     /** A primary releases IPv6 traffic, which COLO does not buffer. */
     ONLY_IPV4("ONLY_IPV4", "23", ProtectionLevel.SYSTEM),
     /**
-     * A loser's output is not blocked before it is terminated, so COLO releases its buffered
+     * A loser is terminated without blocking its output first, so COLO releases its buffered
      * packets.
      */
     BLOCK_OUTPUT_BEFORE_TERMINATION("SILENT_END", "23", ProtectionLevel.SYSTEM);
@@ -139,7 +147,6 @@ public enum Rule {
                     MARK_PEER_DISK_OUTDATED_ON_RESTART,
                     SECONDARY_VERIFIES_LOCKSTEP);
 
-    /** The name in scenarios, saved traces and command lines. */
     private final String label;
 
     private final String safetyDocSections;
@@ -173,7 +180,6 @@ public enum Rule {
         return minLevel;
     }
 
-    /** Returns the rule's numbers in safety.md. */
     public String safetyDocSections() {
         return safetyDocSections;
     }

@@ -14,7 +14,8 @@ import java.util.Set;
 /**
  * Runs a scripted scenario on a simulated cluster and produces a log. Each line of the script is a
  * command; see {@code docs/developer/explorer.md}. The script injects faults and requests, and
- * {@link FairScheduler} takes all other steps.
+ * {@link FairScheduler} takes all other steps. In the log, a "law" is an invariant, and a "mute"
+ * replica is invisible to clients.
  */
 public final class Scenario {
     private final List<String> log = new ArrayList<>();
@@ -127,6 +128,10 @@ public final class Scenario {
                         replicas.isEmpty() ? "none" : String.join("; ", replicas));
     }
 
+    /**
+     * Runs one command. Node 0 is not a server, so a server's index is its node index minus 1. In
+     * command names, "leash" means the watchdog and "arbiter" means an entity instance.
+     */
     private void execute(String[] tokens) {
         var target = tokens.length > 1 ? tokens[1] : "";
         var argument = tokens.length > 2 ? tokens[2] : "";
@@ -249,6 +254,11 @@ public final class Scenario {
         log.add("%4d   (no such replica)".formatted(world.now));
     }
 
+    /**
+     * Filters the scheduler's steps. For {@code DELIVER}, argument {@code a} is the message ID. For
+     * {@code COMPLETE_OPERATION}, {@code a} is the server's index and {@code b} is the index of its
+     * pending work.
+     */
     private boolean allowsStep(Step step) {
         if (step.verb() == Verb.DELIVER) {
             var envelope = world.findEnvelope(step.a());

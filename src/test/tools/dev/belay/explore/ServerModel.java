@@ -34,10 +34,12 @@ import java.util.Set;
  *
  * <p>An incarnation is the server's generation number, and a replica is one VM's process on this
  * server. A watchdog pauses or kills a replica when its deadline passes. A lease grant extends that
- * deadline. So does a vouch, in which the replica's peer confirms that both still run in lockstep.
+ * deadline. The deadline is also extended when the replica's peer vouches for it, that is, confirms
+ * that both still run in lockstep.
  */
 final class ServerModel {
     final int index;
+    /** Lists the enabled safety rules. Tests disable a {@code Rule} to show that it is needed. */
     final WorldConfig config;
     final HypervisorModel hypervisor;
     boolean poweredOn = true;
@@ -59,7 +61,10 @@ final class ServerModel {
     /** For each incarnation, the latest lease expiry that the hypervisor has received. */
     final Map<Incarnation, Integer> grantExpiries;
 
-    /** No replica of these incarnations may start or have its deadline extended. */
+    /**
+     * Replicas of these incarnations are not allowed to start, and their deadlines are not
+     * extended.
+     */
     final Set<Incarnation> cleanedUpIncarnations;
 
     final List<PendingWork> pendingWork;
@@ -71,6 +76,9 @@ final class ServerModel {
     private boolean savedCleanedUp;
     private int savedBootCount = 1;
     private int savedLeaseTicks;
+    /**
+     * For each VM, the epoch (replica number) up to which this server refuses to start replicas.
+     */
     final Map<VmName, Epoch> epochFloors;
 
     ServerModel(int index, WorldConfig config) {
@@ -115,6 +123,7 @@ final class ServerModel {
         return new ServerModel(this);
     }
 
+    /** Returns this server's index among all nodes. Node 0 is not a server. */
     int nodeIndex() {
         return index + 1;
     }
@@ -167,6 +176,7 @@ final class ServerModel {
         return config.leaseTerms(leaseTicks);
     }
 
+    /** Starts the node process, which reattaches to any running replicas. */
     void startNodeProcess(World world) {
         world.jvmStates[nodeIndex()] = World.JvmState.UP;
         leaseTicks = configuredLeaseTicks;
@@ -239,6 +249,7 @@ final class ServerModel {
         }
     }
 
+    /** Handles a command, or drops it if the server's current incarnation does not accept it. */
     void onCommand(World world, VmAction.ReplicaCommand command) {
         if (IncarnationStateMachine.acceptsCommand(incarnationState, command)
                 || (command instanceof VmAction.StartReplica
@@ -350,9 +361,8 @@ final class ServerModel {
 
     /**
      * Checks for the heartbeat of the VM's peer, and returns false if no check is possible.
-     *
-     * @param heartbeatFault 1 if the heartbeat is lost, 2 if the peer's vouch is delayed, otherwise
-     *     0
+     * @param heartbeatFault 1 if the heartbeat is lost, 2 if the peer's deadline extension is
+     * delayed, otherwise 0
      */
     boolean checkPeer(World world, VmName vm, int heartbeatFault) {
         var monitor = peerMonitors.get(vm);
@@ -402,7 +412,10 @@ final class ServerModel {
                 && !hasProblem(replicaId);
     }
 
-    /** Extends the watchdog deadline to {@code requestedAt} plus the lease duration. */
+    /**
+     * Extends the watchdog deadline to {@code requestedAt} plus the lease duration. Unlike a lease
+     * grant, this extension cannot resume a paused replica.
+     */
     private void onVouchedByPeer(VmName vm, int requestedAt) {
         var pair = java.util.Objects.requireNonNull(peerMonitors.get(vm)).pair();
         var qemu = hypervisor.find(pair.local());
@@ -477,6 +490,10 @@ final class ServerModel {
         }
     }
 
+    /**
+     * Returns a value for recognizing states that the explorer has already visited. Times are
+     * relative to the clock.
+     */
     List<Object> stateKey(World world) {
         int clock = clock(world);
         var remainingTicks = new HashMap<Incarnation, Integer>();

@@ -12,11 +12,15 @@ import java.util.Arrays;
  * at once.
  */
 record Step(Verb verb, int a, int b, int c) {
+    /**
+     * The kinds of steps. Recorded scenarios use the labels, so a label must not change even where
+     * it differs from the constant's name.
+     */
     enum Verb {
         /** One tick passes, and expired watchdogs fire. */
         TICK("tick"),
         /**
-         * Message {@code a} is delivered to entity instance {@code c}. {@code b} selects the
+         * Message {@code a} is delivered to entity instance {@code c}, and {@code b} selects the
          * outcome of the resulting journal append.
          */
         DELIVER("deliver"),
@@ -43,8 +47,8 @@ record Step(Verb verb, int a, int b, int c) {
         /** Server {@code a} requests a lease renewal. */
         RENEW("renew"),
         /**
-         * The cached state for lease grants is refreshed. Applies only without {@link
-         * Rule#GRANT_FROM_CURRENT_STATE}.
+         * The cached state for lease grants is refreshed. This applies only if {@link
+         * Rule#GRANT_FROM_CURRENT_STATE} is disabled.
          */
         REFRESH_GRANT_CACHE("catch-up"),
         /**
@@ -64,7 +68,7 @@ record Step(Verb verb, int a, int b, int c) {
          * for a false confirmation.
          */
         COMPLETE_FENCE_CALL("agent"),
-        /** This verb and the next three act on the process of node {@code a}. */
+        /** The process of node {@code a} crashes, starts, freezes or thaws. */
         CRASH("crash"),
         START("start"),
         FREEZE("freeze"),
@@ -106,7 +110,10 @@ record Step(Verb verb, int a, int b, int c) {
         ENTER_MAINTENANCE("maintain"),
         /** Server {@code a} leaves maintenance. */
         EXIT_MAINTENANCE("activate"),
-        /** Server {@code a} reports the {@link Health} of its memory, with ordinal {@code b}. */
+        /**
+         * Server {@code a} reports the health of its memory. {@code b} is the ordinal of the {@link
+         * Health} value.
+         */
         REPORT_MEMORY_HEALTH("memory-is"),
         /**
          * An operator sets the lease duration of server {@code a}, effective when its node process
@@ -146,7 +153,6 @@ record Step(Verb verb, int a, int b, int c) {
          */
         LIMIT_MESSAGES("limit");
 
-        /** The name in scenarios and saved traces. */
         private final String label;
 
         Verb(String label) {

@@ -13,8 +13,12 @@ import java.util.List;
 import java.util.Objects;
 
 /**
- * Applies steps to a simulated cluster, and checks the invariants after each step. See {@link
- * Step.Verb} for the steps and their arguments.
+ * Applies steps to a simulated cluster, and checks the invariants after each step. {@link
+ * Step.Verb} documents each step and its integer arguments {@code a}, {@code b} and {@code c}.
+ * Server {@code i} runs on node {@code i + 1}.
+ *
+ * <p>An entity is the actor that supervises a VM ({@code new EntityId(true, i)}) or a server
+ * ({@code new EntityId(false, i)}). Up to two instances of an entity can run at once.
  */
 final class Stepper {
     private final World world;
@@ -52,7 +56,9 @@ final class Stepper {
         return true;
     }
 
-    /** Ensures that a VM that is recreated under the same name gets new disks. */
+    /**
+     * Deletes the disks of deleted VMs, so that a VM recreated under the same name gets new disks.
+     */
     private void deleteDisksOfAbsentVms() {
         for (int vm = 0; world.config.hasPairs() && vm < world.config.vms().size(); vm++) {
             if (world.journal.vmState(vm) instanceof VmState.Absent) {
@@ -272,6 +278,7 @@ final class Stepper {
 
     // Servers
 
+    /** Applies a step to a server or its entity. */
     private boolean applyServerStep(Step step) {
         return switch (step.verb()) {
             case REQUEST_JOIN -> {
@@ -338,8 +345,8 @@ final class Stepper {
     }
 
     /**
-     * Simulates an operator who confirms that the server is powered off. The confirmation can be
-     * false only if {@link Rule#RELIABLE_FENCE_AGENT} is disabled.
+     * Simulates an operator who confirms that the server is powered off. The operator can be wrong
+     * only if {@link Rule#RELIABLE_FENCE_AGENT} is disabled.
      */
     private boolean confirmPowerOff(ServerModel server) {
         boolean isResponding =
@@ -369,7 +376,8 @@ final class Stepper {
         }
         if (world.journal.isSuspect(server.index, server.leasedIncarnation)
                 && world.config.isEnabled(Rule.NO_LEASES_OR_VMS_FOR_SUSPECTS)) {
-            // A suspect server gets neither a grant nor a refusal, so it keeps retrying.
+            // While a server is suspected of having failed, its lease requests are neither granted
+            // nor refused. The server keeps retrying.
             return false;
         }
         boolean granted =
@@ -397,6 +405,11 @@ final class Stepper {
         return true;
     }
 
+    /**
+     * Completes a call with the given outcome: 0 for success, 2 for a false confirmation, and
+     * anything else for a failure. If {@link Rule#VERIFY_POWER_OFF} is disabled, the agent confirms
+     * before the power is actually off.
+     */
     private boolean completeFenceAgentCall(int index, int outcome) {
         if (world.fenceAgentCalls.size() <= index) {
             return false;

@@ -7,13 +7,14 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * A replayable simulation run. Its text form is a configuration header followed by the steps.
- * Semicolons or newlines separate these parts.
- *
+ * A replayable simulation run. Its text form is a configuration header followed by the steps, all
+ * separated by semicolons or newlines. A step is a verb with up to three numeric arguments, which
+ * {@link Step.Verb} explains. Node 0 is the witness, so server {@code i} is node {@code i + 1}.
  * @param checksLiveness whether every VM must be in its desired state after the last step
  */
 record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness, List<Step> steps) {
     private static final String HEADER_KEYWORD = "world";
+    /** Fragments of violation messages. Each fragment identifies one invariant. */
     private static final List<String> VIOLATION_KINDS =
             List.of(
                     "two active copies",
@@ -241,8 +242,8 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
     }
 
     /**
-     * Returns a shorter trace that causes the same kind of violation as {@code message}. It tries
-     * to remove chunks of steps, and halves the chunk size after each pass.
+     * Returns a shorter trace that causes the same kind of violation as {@code message}. This
+     * method tries to remove chunks of steps, and halves the chunk size after each pass.
      */
     Trace shortened(String message) {
         var kind = violationKind(message);
@@ -269,7 +270,6 @@ record Trace(WorldConfig config, boolean wallClockJumps, boolean checksLiveness,
         return new Trace(config, wallClockJumps, false, List.copyOf(remainingSteps));
     }
 
-    /** Returns the part of the message that identifies the violated invariant. */
     private static String violationKind(String message) {
         for (var kind : VIOLATION_KINDS) {
             if (message.contains(kind)) {

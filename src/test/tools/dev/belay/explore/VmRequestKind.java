@@ -4,7 +4,10 @@ import dev.belay.decision.VmInput;
 import dev.belay.model.spec.ProtectionLevel;
 import dev.belay.model.spec.VmSpec;
 
-/** The user requests for a VM. A {@link Step} refers to them by ordinal. */
+/**
+ * The kinds of request that a simulated user can make for a VM. The {@code PROTECT_} requests set
+ * the protection level. The order matters, because a {@link Step} refers to a kind by its ordinal.
+ */
 enum VmRequestKind {
     CREATE,
     START,

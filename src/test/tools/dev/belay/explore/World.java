@@ -27,7 +27,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The mutable state of the model checker's simulated cluster: nodes, clocks, messages in flight,
  * the journal, and entities (the event-sourced actors of VMs and servers). Node 0 is the witness,
- * which only votes, and node i + 1 is server i.
+ * and node i + 1 is server i.
+ *
+ * <p>Each {@link Rule} is a safety mechanism that a test can disable, to show that the checker then
+ * finds a violation.
  */
 final class World {
     static final int MAX_MESSAGES = 60;
@@ -38,7 +41,10 @@ final class World {
 
     static final int MAIN_PARTITION = 1;
 
-    /** The partition that is cut off from the main partition. A node may belong to both. */
+    /**
+     * The bit for the network partition that is cut off from the main partition. A node that can
+     * reach both sides belongs to both partitions.
+     */
     static final int ISOLATED_PARTITION = 2;
 
     private static final int NO_PARTITION = 0;
@@ -51,9 +57,8 @@ final class World {
 
     /**
      * A pending call to a fence agent, which powers off a server.
-     *
-     * @param confirmedEarly whether the server was reported as off while it still had power. This
-     *     requires {@link Rule#VERIFY_POWER_OFF} to be disabled.
+     * @param confirmedEarly whether the server was reported as off while it still had power. That
+     * can happen only if {@link Rule#VERIFY_POWER_OFF} is disabled.
      */
     record FenceAgentCall(int server, Incarnation incarnation, boolean confirmedEarly) {}
 
@@ -108,6 +113,7 @@ final class World {
     /** The sequence number of each entity when the view was last refreshed. */
     int[] viewSequenceNrs;
 
+    /** The global time, in ticks. Each node also has its own clock, which may drift. */
     int now;
     int maxMessages = MAX_MESSAGES;
 
@@ -205,7 +211,6 @@ final class World {
         return outboundCut[node] || inboundCut[node];
     }
 
-    /** Returns whether two servers can communicate in both directions. */
     boolean areServersConnected(int server, int other) {
         return servers[server].poweredOn
                 && servers[other].poweredOn
@@ -402,6 +407,7 @@ final class World {
         }
     }
 
+    /** Disables or enables automatic failover, and returns whether that changed anything. */
     boolean setDisarmed(boolean disarmed) {
         var before = disarmPeriod;
         disarmPeriod = disarmed ? Optional.of(DISARM_PERIOD) : Optional.empty();
@@ -438,7 +444,6 @@ final class World {
         return changed;
     }
 
-    /** Returns whether another server holds the lock on the VM's shared disk. */
     boolean isDiskLockedElsewhere(ServerModel server, VmName vm) {
         if (!config.hasSharedDisks() || !config.isEnabled(Rule.DISK_LOCK)) {
             return false;

@@ -50,8 +50,8 @@ public record WorldConfig(
     static final QemuInfo QEMU = new QemuInfo("11.1.3", "pc", "kvm", "default", Optional.empty());
 
     /**
-     * Must be shorter than a lease. Must also be at least two ticks, or a node would mistake the
-     * normal one-tick gap between its checks for a pause of its own process.
+     * Must be shorter than a lease, and at least two ticks. A node checks heartbeats once per tick.
+     * With a one-tick timeout, it would mistake that interval for a pause of its own process.
      */
     static final int HEARTBEAT_TIMEOUT_TICKS = 2;
 
@@ -170,8 +170,8 @@ public record WorldConfig(
     }
 
     /**
-     * Returns the minimum number of ticks between two one-tick drifts of the same clock. Faster
-     * drift would exceed the margin.
+     * Returns how many ticks must pass before a clock may drift by another tick. Faster drift would
+     * exceed the margin.
      */
     int minDriftIntervalTicks() {
         return longestLeaseTicks() + marginTicks + 1;

@@ -6,13 +6,18 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Builds the keys by which the exhaustive search detects equivalent states. */
+/**
+ * Builds the keys by which the model checker detects equivalent states of a {@link World} (the
+ * simulated cluster).
+ */
 final class WorldKeys {
     private WorldKeys() {}
 
     /**
-     * Returns the key for everything except the {@link #messageKeys} in flight. Times are relative and
-     * diagnostic details are omitted, so that states with the same behavior get equal keys.
+     * Returns a key that covers the whole state except the messages in flight. States with the same
+     * behavior should get equal keys, so times are relative and diagnostic details are omitted.
+     * Some fields are included only when a safety {@link Rule} is disabled, because they have no
+     * effect otherwise.
      */
     static List<Object> of(World world) {
         var parts = new ArrayList<Object>();

@@ -139,6 +139,23 @@ record ChaosHistory(
         private long begin = Long.MAX_VALUE;
         private long end = Long.MIN_VALUE;
 
+        /**
+         * Applies one entry of the history file. The events are:
+         * <ul>
+         * <li>"ask": a request was sent.
+         * <li>"got": a reply arrived.
+         * <li>"lost": a connection was lost.
+         * <li>"begin": a fault was injected.
+         * <li>"off": a fault was repaired.
+         * <li>"claim": a VM's status was reported.
+         * <li>"wait": the test host stalled.
+         * <li>"who-has": an ARP probe was sent.
+         * <li>"is-at": an ARP reply arrived.
+         * <li>"blind": no ARP probes could be sent.
+         * <li>"had": a disk's initial line count.
+         * <li>"file", "line", "whole": the start, one line and the end of a disk dump.
+         * </ul>
+         */
         void accept(HistoryLine entry) {
             begin = Math.min(begin, entry.at());
             end = Math.max(end, entry.at());

@@ -10,18 +10,24 @@ import java.util.TreeMap;
 
 /**
  * Summarizes the fault coverage and the client downtime of a chaos test run.
- *
  * @param downtimes the sorted downtimes in milliseconds, by protection level. A downtime is the
- *     longest gap between a VM's replies during one fault.
+ * longest gap between a VM's replies during one fault and the recovery from that fault.
  */
 record ChaosReport(
         CoverageMatrix coverage, Map<String, List<Long>> downtimes, Duration runDuration) {
-    /** A run that lasts at least this long is required to test every fault at every level. */
+    /**
+     * A run that lasts at least this long must test each kind of fault that it attempted at every
+     * level in use.
+     */
     private static final Duration FULL_COVERAGE_DURATION = Duration.ofHours(1);
 
-    /** Downtime within this period after a repair is attributed to the fault. */
+    /** Downtime is attributed to a fault until this long after the fault was repaired. */
     private static final long RECOVERY_WINDOW_NANOS = Duration.ofSeconds(10).toNanos();
 
+    /**
+     * Builds the report. The downtimes omit faults that were never repaired, and VMs that a fault
+     * hit directly.
+     */
     static ChaosReport of(ChaosHistory history) {
         Map<String, List<Long>> downtimes = new TreeMap<>();
         for (var vm : history.vms()) {

@@ -4,12 +4,8 @@ import java.util.Optional;
 
 /**
  * A request from a test client to a guest, and the request's outcome.
- *
  * @param network {@link #EXTERNAL_NETWORK}, or a server's name if the client ran on that server's
- *     own network
- * @param connectionId a unique connection ID
- * @param reply empty if no reply arrived
- * @param connectionLoss present if the connection broke during this request
+ * own network
  */
 record ClientRequest(
         String vm,

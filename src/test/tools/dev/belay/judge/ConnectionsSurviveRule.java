@@ -9,12 +9,16 @@ import java.util.stream.Collectors;
 /**
  * Checks that clients stay connected to a protected VM while at most one node is faulty.
  *
- * <p>The VM's protection level determines which faults it must survive. Every level covers faults
- * on nodes that do not run the VM, network uplink faults and {@link #SURVIVABLE_FAULTS}. Level
- * {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all faults.
+ * <p>The VM's protection level determines which faults it must survive. Every level covers {@link
+ * #SURVIVABLE_FAULTS}, network uplink faults, and any fault on a node that does not run the VM.
+ * Level {@code COMPONENT} adds disk faults, and level {@code SYSTEM} covers all node faults. No
+ * level covers a disruption of the VM itself, such as a stop command.
  */
 final class ConnectionsSurviveRule implements HistoryRule {
-    /** The faults that a VM survives at any level, even on its own server. */
+    /**
+     * The faults that a VM survives at any level, even on its own server. "node-killed" kills only
+     * the node's JVM, "maintained" is planned maintenance, and "wire-loses" is packet loss.
+     */
     private static final Set<String> SURVIVABLE_FAULTS =
             Set.of(
                     "node-killed",

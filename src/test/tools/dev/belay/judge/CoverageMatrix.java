@@ -19,7 +19,8 @@ public final class CoverageMatrix {
     private static final List<String> ALL_LEVELS = List.of("RESTART", "COMPONENT", "SYSTEM");
 
     /**
-     * This kind of fault lists a server as its node, but hits only the target VM on that server.
+     * This kind of fault is recorded with a server, but hits only its target VM, not the server's
+     * other VMs.
      */
     private static final String QEMU_KILLED = "qemu-killed";
 
@@ -58,6 +59,7 @@ public final class CoverageMatrix {
         }
     }
 
+    /** A fault without nodes affects the whole test host. */
     private static boolean hits(RecordedFault fault, VmStatusSample sample) {
         if (!fault.directlyAffectedVms().isEmpty()) {
             return fault.directlyAffectedVms().contains(sample.vm());

@@ -10,9 +10,9 @@ import java.util.Set;
 
 /**
  * Checks that no acknowledged write is lost during a chaos test. Clients send lines of text to a
- * guest, which appends each line to its disk and replies with the line number. Every copy of the
- * disk must contain an acknowledged line exactly once, at that line number. An unacknowledged line
- * may appear at most once.
+ * guest, which appends each line to its disk and replies with the line number. Each acknowledged
+ * line must appear exactly once in every copy of the disk, at that line number, unless the VM was
+ * reverted to an earlier snapshot. An unacknowledged line may appear at most once.
  */
 final class NoLostWritesRule implements HistoryRule {
     private static final String NAME = "no acknowledged write is lost";
@@ -95,7 +95,11 @@ final class NoLostWritesRule implements HistoryRule {
             });
         }
 
-        /** Checks that if line A was acknowledged before line B was sent, A is stored before B. */
+        /**
+         * Checks that if line A was acknowledged before line B was sent, A is stored before B. The
+         * loop walks backward and tracks the earliest acknowledgment among the lines that are
+         * stored later.
+         */
         void checkOrder() {
             long earliestAckAt = Long.MAX_VALUE;
             var earliestAckText = "";

@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Checks that each VM becomes protected again soon after all injected faults are repaired, and
- * stays protected. A VM is protected if it would survive the next failure.
+ * Checks that, once all injected faults are repaired, each VM soon regains its protection and keeps
+ * it for {@link #MIN_STABLE_TIME}. A VM is protected if it is ready for the next failure that its
+ * protection level covers.
  */
 final class ProtectionRestoredRule implements HistoryRule {
     private static final String NAME = "protection is restored";
@@ -19,8 +20,9 @@ final class ProtectionRestoredRule implements HistoryRule {
     static final Duration RECOVERY_TIMEOUT_AFTER_CUT = Duration.ofSeconds(150);
 
     /**
-     * A stall of the test machine may cause an extra failover. The deadline is therefore extended
-     * by the stall's duration times this factor.
+     * If the test machine stalls, the deadline is extended by the stall's duration times this
+     * factor. A stall may cause an extra failover, and recovering from that failover takes time
+     * too.
      */
     private static final long STALL_FACTOR = 10;
 
@@ -93,6 +95,11 @@ final class ProtectionRestoredRule implements HistoryRule {
         return periods;
     }
 
+    /**
+     * Returns whether the VM became protected by the deadline and stayed protected for {@link
+     * #MIN_STABLE_TIME}. After a long gap between samples, the stable time is counted from zero
+     * again.
+     */
     private static boolean isRestored(ChaosHistory history, String vm, Span period, long deadline) {
         long protectedSince = Long.MAX_VALUE;
         long previousSampleAt = Long.MIN_VALUE;

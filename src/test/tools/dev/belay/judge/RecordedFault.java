@@ -4,11 +4,9 @@ import java.util.List;
 
 /**
  * A fault or operator command that a chaos test applied to the cluster.
- *
  * @param nodes the affected nodes
  * @param directlyAffectedVms the VMs to which the fault or command was applied directly
  * @param targetVm the VM whose resilience this fault was meant to test, or "" if none
- * @param injectedAt the time of injection
  * @param repairedAt the time of repair, or {@link #NEVER}
  * @param refused whether the attempt to apply the fault or command reported a failure
  */
@@ -23,8 +21,9 @@ record RecordedFault(
     static final long NEVER = Long.MAX_VALUE;
 
     /**
-     * Returns whether this entry counts toward test coverage. A refused VM command counts, because
-     * refusal is a valid outcome.
+     * Returns whether this entry counts toward test coverage. A fault counts only if it was
+     * injected. A command for a VM counts even if it was refused, because refusal is a valid
+     * outcome.
      */
     boolean countsAsTested() {
         return !refused || !directlyAffectedVms.isEmpty();

@@ -11,7 +11,10 @@ import java.util.Map;
  *     over} (finished).
  */
 record RecordedRevert(String vm, Map<String, Long> stageTimes) {
-    /** Returns whether the write may be newer than the snapshot and older than the revert. */
+    /**
+     * Returns whether the write may have happened between the snapshot and the revert. The revert
+     * is allowed to discard such a write.
+     */
     boolean mayDiscard(ClientRequest write, long acknowledgedAt) {
         return write.vm().equals(vm)
                 && stageTimes.containsKey("requested")
@@ -19,6 +22,10 @@ record RecordedRevert(String vm, Map<String, Long> stageTimes) {
                 && write.sentAt() < timeOf("over");
     }
 
+    /**
+     * Returns whether the revert was accepted and the write certainly happened between the snapshot
+     * and the revert.
+     */
     boolean mustDiscard(ClientRequest write, long acknowledgedAt) {
         return write.vm().equals(vm)
                 && stageTimes.containsKey("accepted")

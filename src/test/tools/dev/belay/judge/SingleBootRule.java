@@ -11,8 +11,8 @@ import java.util.Map;
  * boots. After a client has received a new boot ID, no later request may be answered with an older
  * ID.
  *
- * <p>Clients send requests from each server's own network as well as from outside, because an old
- * instance may keep running on an isolated server.
+ * <p>An old instance may keep running on an isolated server, where outside clients cannot reach it.
+ * To detect such an instance, clients also send requests from each server's own network.
  */
 final class SingleBootRule implements HistoryRule {
     private static final String NAME = "one boot at a time";

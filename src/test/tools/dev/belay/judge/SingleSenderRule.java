@@ -5,10 +5,13 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Checks that only one instance of a VM sends on the network, by counting the replies to ARP
- * probes. Comparing reply contents would not suffice: a lockstep VM runs as two identical
- * instances, one of which must stay silent. A failover can cause a duplicate reply to one probe,
- * but not to two consecutive probes.
+ * Checks that only one instance of a VM sends on the network, by counting the replies to each ARP
+ * probe. Comparing the replies would not work, because the two instances of a lockstep VM would
+ * send identical replies.
+ *
+ * <p>A duplicate reply to a single probe is allowed, because a failover can cause it. Duplicate
+ * replies to two consecutive probes are a violation if the second probe was sent after the first
+ * duplicate arrived.
  */
 final class SingleSenderRule implements HistoryRule {
     private static final String NAME = "one instance on the network";

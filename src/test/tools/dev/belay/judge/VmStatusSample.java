@@ -9,7 +9,10 @@ package dev.belay.judge;
  * @param server the server that runs the VM, or "" if none was reported
  */
 record VmStatusSample(long at, String vm, String level, String protection, String server) {
-    /** Returns whether the VM is fully synced and would survive the next failure. */
+    /**
+     * Returns whether the cluster reported the VM as ready for the next failure that its protection
+     * level covers.
+     */
     boolean isProtected() {
         return protection.equals("PROTECTED");
     }

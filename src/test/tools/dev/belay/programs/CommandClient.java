@@ -17,7 +17,6 @@ public final class CommandClient implements GuestConnection {
         this.command = command;
     }
 
-    /** Returns a client that logs in over SSH and runs a no-op command. */
     public static CommandClient forSshLogin(DebianGuest guest) {
         return forRootCommand(guest, "true");
     }

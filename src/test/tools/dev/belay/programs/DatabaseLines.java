@@ -13,7 +13,7 @@ public final class DatabaseLines implements AutoCloseable {
         database = new Database(guest);
     }
 
-    /** Appends a line, and returns its number once it is durable. */
+    /** Appends a line, waits until the line is durable, and returns its number. */
     public long append(String line) throws IOException {
         return database.execute(connection -> {
             try (var insert =

@@ -23,6 +23,9 @@ public record LibvirtServer(Lab lab, String name) {
                     .normalize()
                     .toString();
 
+    /**
+     * Makes every node except the witness start through the script that sets up its libvirt host.
+     */
     public static LabOptions withLibvirt(LabOptions options) {
         return options.withNodeCommand(
                 Stream.concat(
@@ -65,11 +68,7 @@ public record LibvirtServer(Lab lab, String name) {
                 .collect(Collectors.joining(" ", "BELAY_API=" + lab.apiUri(name) + " ", " " + args));
     }
 
-    /**
-     * Defines a test VM with {@code virt-install}, and returns its IP address.
-     *
-     * @param diskPath the path of the qcow2 file to create
-     */
+    /** Defines a test VM and creates its qcow2 disk. Returns the VM's IP address. */
     public String defineVm(String vm, String diskPath, String virtInstallOptions) {
         var address = lab.reserveAddress(vm);
         run(

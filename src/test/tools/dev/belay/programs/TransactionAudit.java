@@ -52,11 +52,7 @@ public record TransactionAudit(
         }
     }
 
-    /**
-     * Audits data that has already been read.
-     *
-     * @param storedByWriter the stored transaction numbers of each writer
-     */
+    /** Audits the stored transaction numbers. Each writer numbers its transactions from 1. */
     static TransactionAudit of(
             Map<String, Long> acknowledgedByWriter,
             Map<String, List<Long>> storedByWriter,

@@ -28,13 +28,13 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 
 /**
- * The API's entry point into the actor system on each node. It rejects requests that nodes with an
- * older build do not support. It forwards all other requests to the responsible server or entity
- * (sharded, event-sourced actor), which replies directly to the sender. This actor is stateless and
- * never blocks.
+ * The API's entry point into the actor system on each node. It rejects a request that needs a newer
+ * cluster version (the protocol version that all nodes use). It forwards all other requests to the
+ * responsible server or sharded entity, which replies directly to the sender. This actor is
+ * stateless and never blocks.
  */
 public final class AdminActor {
-    /** A message to this actor. Commands are sent only within a node. */
+    /** Commands are sent only within a node. */
     public sealed interface Command {}
 
     public record ToVm(
@@ -137,7 +137,7 @@ public final class AdminActor {
             case ToVm _,
                     ToServer _,
                     ToCluster _,
-                    ToSingleton<?, ?> _ -> {} // Already rejected by acceptOrReject.
+                    ToSingleton<?, ?> _ -> {} // The version check has already sent a rejection.
             case GetVmState(var vm, var replyTo) ->
                     sharding.entityRefFor(VmEntity.KEY, vm.value())
                             .tell(new VmEntity.GetState(replyTo));
@@ -147,9 +147,10 @@ public final class AdminActor {
     }
 
     /**
-     * Returns whether the request targets the member list of a new cluster, which is briefly at the
-     * first cluster version. Such a request skips the version check, because the member list gives
-     * a more specific explanation.
+     * Returns whether the request is for the member list and the cluster is still at the first
+     * cluster version. Every new cluster is briefly at that version. Such a request skips the
+     * version check, because the member list's entity refuses the request with a more specific
+     * message.
      */
     private boolean isMemberListOfNewCluster(Singleton<?, ?, ?> singleton) {
         return singleton.equals(Singletons.MEMBERS)

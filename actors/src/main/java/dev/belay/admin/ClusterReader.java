@@ -20,10 +20,15 @@ public interface ClusterReader {
 
     List<NodeInfo> nodes();
 
+    /** Returns the summary of the servers that is used to place VMs. */
     ClusterView view();
 
+    /** Returns the cluster-wide failover and lease settings. */
     ClusterState cluster();
 
+    /**
+     * Returns the state of an entity that exists once per cluster, such as the list of accounts.
+     */
     <S> S state(Singleton<?, ?, S> singleton);
 
     /** Returns the latest report that the given node sent about itself. */

@@ -40,8 +40,7 @@ public interface EntityRequests {
             ClusterInput.Request request, AuditRecord audit);
 
     /**
-     * Sends a request to a singleton entity.
-     *
+     * Sends a request to an entity that holds cluster-wide state.
      * @param audit identifies the requester; empty for Belay's internal requests
      */
     <I, S> CompletionStage<Reply<S>> request(

@@ -25,14 +25,17 @@ public interface ServerQueries {
     /** Returns the servers that are reachable from this node, including this node itself. */
     List<ServerName> reachableServers();
 
-    /** Sends a query. The stage fails if the server does not reply in time. */
+    /** Sends a query. The result completes exceptionally if the server does not reply in time. */
     <A> CompletionStage<A> ask(ServerName server, Query<A> query, Duration timeout);
 
     /** Sends a query that opens a bidirectional stream. Closing either direction closes both. */
     CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server, Query<ServerQueryHandler.ChannelOpened> query);
 
-    /** Opens a bidirectional stream, allowing extra time for it to open. */
+    /**
+     * Opens a bidirectional stream, allowing extra time for it to open. The default implementation
+     * ignores {@code extraTimeout}.
+     */
     default CompletionStage<Reply<RemoteStreams>> openStream(
             ServerName server,
             Query<ServerQueryHandler.ChannelOpened> query,

@@ -1,5 +1,5 @@
 /**
- * The admin actor, and the interfaces that feature code uses to read the cluster state, request
+ * The admin actor, and the interfaces through which features read the cluster state, request
  * changes and query servers.
  */
 @NullMarked

@@ -31,8 +31,9 @@ import java.util.UUID;
  */
 public final class BackupHistory {
     /**
-     * The list of a VM's scheduled backups must fit into one message. If a backup drops off the
-     * list and has no manifest, retention never deletes it.
+     * Keeps the list of a VM's scheduled backups small enough for one message. The retention policy
+     * recognizes a backup by its manifest or by its entry in this list. A backup that has neither
+     * is never pruned.
      */
     private static final int MAX_RECORDED_BACKUPS = 500;
 
@@ -59,8 +60,8 @@ public final class BackupHistory {
                 var vmId = uuid(clusterId + " " + idSeed);
                 vmIds.put(vm, vmId);
                 owners.onVmCreated(vmId, created.spec());
-                // If the VM was restored from a backup, the retention policy treats its new backups
-                // as part of the same series.
+                // Remember the backup that the VM was restored from, so that the retention policy
+                // treats the VM's new backups as part of the same series.
                 var sourceBackup = BackupSources.restoredFrom(created.spec());
                 restoredImages.put(
                         vm,
@@ -96,13 +97,14 @@ public final class BackupHistory {
         }
     }
 
+    /** Returns the existing and deleted VMs to which backups belong. */
     public BackupOwners owners() {
         return owners;
     }
 
     /**
-     * Returns the VM as it was before its last revert to a backup. A revert is ignored if the VM
-     * never ran on the replaced disks.
+     * Returns the VM as it was before its last revert to a backup. A revert counts only if the VM
+     * had run on the disks that the revert replaced.
      */
     public synchronized Optional<Vm> vmBeforeRevert(VmName vm) {
         return Optional.ofNullable(vmsBeforeRevert.get(vm));

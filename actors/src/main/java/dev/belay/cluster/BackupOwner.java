@@ -29,6 +29,7 @@ public record BackupOwner(
         return spec.name();
     }
 
+    /** Returns the ID of the first VM that had this identity. */
     public String id() {
         return vmIds.getFirst();
     }

@@ -17,8 +17,10 @@ import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Derives from the journal which VM owns which backups and snapshots (see {@link BackupOwner}).
- * This class is thread-safe.
+ * Derives from the journal which VM owns which backups and snapshots. One {@link BackupOwner} can
+ * span several VMs of the same name: a new VM keeps its predecessor's backups if it was restored
+ * from one of them, inherited the predecessor's disks, or is the same libvirt domain. This class is
+ * thread-safe.
  */
 public final class BackupOwners {
     /** For each name, all VMs that have ever used it, oldest first. */
@@ -27,8 +29,8 @@ public final class BackupOwners {
     private final Map<String, VmRecord> byId = new HashMap<>();
 
     /**
-     * Backup schedules are keyed by VM name. This map holds the VM for which each schedule was last
-     * configured or run.
+     * Backup schedules are stored by VM name. This map records the VM for which each schedule was
+     * last configured or run.
      */
     private final Map<VmName, VmRecord> scheduledVms = new HashMap<>();
 
@@ -45,7 +47,7 @@ public final class BackupOwners {
         }
     }
 
-    /** The state shared by all generations of an owner. */
+    /** The state shared by all VMs that make up one owner. */
     private static final class OwnerState {
         final Set<String> targetDirectories = new TreeSet<>();
         final Map<String, List<String>> diskNamesByBackup = new HashMap<>();
@@ -166,8 +168,8 @@ public final class BackupOwners {
     }
 
     /**
-     * Returns whether the results of the backup schedule belong to an unrelated, deleted VM of the
-     * same name.
+     * Returns whether the backup schedule was last configured or run for an unrelated, deleted VM
+     * of the same name.
      */
     public synchronized boolean isScheduleLeftByUnrelatedVm(VmName name) {
         var scheduledVm = scheduledVms.get(name);

@@ -6,9 +6,12 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Uses the journal to decide which node may be the founder (first member) of a new Pekko cluster.
- * Each node process records that it has booted, and later that it has joined. A node may become the
- * founder only while a majority of the voting nodes have booted but not joined. The founder
- * immediately counts as joined, so two nodes can never create clusters concurrently.
+ * Each new cluster gets the next generation number.
+ *
+ * <p>Each node process, identified by a run ID, records that it has booted, and later that it has
+ * joined. A node may become the founder only while a majority of the voting nodes have booted but
+ * not joined. Only boots since the last founding count, so the same majority can never found a
+ * second cluster.
  */
 public interface ClusterFormation {
     sealed interface FoundingResult {
@@ -31,10 +34,9 @@ public interface ClusterFormation {
     /**
      * Requests permission to create a cluster. Only the node's latest process can receive
      * permission.
-     *
-     * @param requireAllVoters whether to require that all voters, not just a majority, have booted
-     *     but not joined. In that case no cluster can exist, so the caller need not search for one
-     *     first
+     * @param requireAllVoters whether all voters, not just a majority, must be waiting to join. A
+     * grant then proves that no cluster exists, so the caller does not have to search for a cluster
+     * first.
      */
     CompletionStage<FoundingResult> requestFounding(
             ServerName node, UUID runId, boolean requireAllVoters);
@@ -43,8 +45,8 @@ public interface ClusterFormation {
     CompletionStage<Void> recordJoin(ServerName node, UUID runId);
 
     /**
-     * Returns the generation (sequence number) of the newest cluster, or 0 if there is none. The
-     * value comes from the local copy of the journal.
+     * Returns the generation of the newest cluster, or 0 if there is none. The value comes from the
+     * local copy of the journal.
      */
     long newestGeneration();
 }

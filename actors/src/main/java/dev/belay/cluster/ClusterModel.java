@@ -64,8 +64,8 @@ public final class ClusterModel implements AutoCloseable {
     private static final Comparator<VmName> BY_NAME = Comparator.comparing(VmName::value);
 
     /**
-     * How long a server must have been responding before it counts as reachable again. The delay is
-     * needed because two servers that were cut off together do not reconnect at the same instant.
+     * A server that responds again still counts as unresponsive for this period. The delay gives a
+     * second server, which was cut off at the same time, a chance to reconnect too.
      */
     private static final Duration RECONNECT_GRACE_PERIOD = Duration.ofSeconds(5);
 
@@ -73,13 +73,14 @@ public final class ClusterModel implements AutoCloseable {
     private final DisarmCountdown disarmCountdown;
     private final Map<VmName, VmState> vms = new ConcurrentHashMap<>();
 
-    // These subsets of vms save callers from scanning all VMs.
+    // The following maps hold subsets of the VMs, so that callers need not scan all VMs.
     private final Map<VmName, Present> existingVms = new ConcurrentSkipListMap<>(BY_NAME);
     private final Map<VmName, Present> activeVms = new ConcurrentSkipListMap<>(BY_NAME);
     private final Map<VmName, Present> vmsClaimingMemory = new ConcurrentSkipListMap<>(BY_NAME);
 
     private final Map<ServerName, ServerState> servers = new ConcurrentHashMap<>();
     private final Map<String, Long> lastSequenceNrs = new ConcurrentHashMap<>();
+    /** The VMs that must wait for other VMs to start first. */
     private final Map<VmName, Present> vmsWithStartDependencies = new ConcurrentHashMap<>();
 
     /** The start times of recently started VMs. */
@@ -161,7 +162,8 @@ public final class ClusterModel implements AutoCloseable {
                     return nextOffset;
                 }
             } catch (ExecutionException e) {
-                // A first failure may only mean that the journal is still opening.
+                // Log the first failure at debug level, because the journal may simply not be open
+                // yet.
                 LOG.atLevel(lastReadFailed ? Level.WARN : Level.DEBUG)
                         .log(
                                 "could not read the cluster log from offset {}: {}",
@@ -215,8 +217,8 @@ public final class ClusterModel implements AutoCloseable {
                     entry.persistenceId(),
                     e);
         }
-        // The sequence number is updated last. A caller that reads it before the state therefore
-        // gets a state that is at least as recent.
+        // Update the sequence number last. If a caller reads this number and then the state, the
+        // state must include all events up to that number.
         lastSequenceNrs.merge(entry.persistenceId(), entry.sequenceNr(), Math::max);
         changeCount.incrementAndGet();
     }
@@ -237,10 +239,7 @@ public final class ClusterModel implements AutoCloseable {
                                                                 token.credential().expiresAt()))));
     }
 
-    /**
-     * Marks a VM as booting. The wall clock serves only to distinguish a recent start from a
-     * replayed event.
-     */
+    /** Uses the wall clock only to distinguish a recent start from a replayed event. */
     private void markBooting(VmName name, Instant at) {
         if (at.plus(StartOrder.BOOT_TIME).isAfter(Instant.now())) {
             bootingVms.put(name, at);
@@ -378,22 +377,23 @@ public final class ClusterModel implements AutoCloseable {
                         .anyMatch(replicaId -> replicaId.server().equals(name));
     }
 
-    /** Returns a live view of the existing VMs, sorted by name. */
+    /** Returns the existing VMs, sorted by name. The map reflects later changes. */
     public Map<VmName, Present> vms() {
         return Collections.unmodifiableMap(existingVms);
     }
 
     /**
-     * Returns a live view of the VMs that may be running or have pending work, and therefore need a
-     * running entity. All other VMs are stopped, so periodic checks can skip them.
+     * Returns the VMs that may be running or have pending work, and therefore need a running
+     * entity. All other VMs are stopped, so periodic checks can skip them. The map reflects later
+     * changes.
      */
     public Map<VmName, Present> activeVms() {
         return Collections.unmodifiableMap(activeVms);
     }
 
     /**
-     * Returns a counter that increases with every change, so an unchanged value means an unchanged
-     * model.
+     * Returns a counter that increases whenever an event is applied, a VM's boot period ends, or
+     * the directly reachable nodes or broken links change.
      */
     public long changeCount() {
         return changeCount.get();
@@ -411,6 +411,7 @@ public final class ClusterModel implements AutoCloseable {
         return Map.copyOf(servers);
     }
 
+    /** Returns the state of an entity that exists once per cluster, such as the user accounts. */
     public <S> S state(Singleton<?, ?, S> singleton) {
         return singletons.state(singleton);
     }
@@ -442,8 +443,8 @@ public final class ClusterModel implements AutoCloseable {
     }
 
     /**
-     * Returns the cluster view on which decisions are based. The same instance is returned until
-     * its content changes, so callers can compare by identity.
+     * Returns the view that guides VM placement. The same instance is returned until its content
+     * changes, so callers can compare by identity.
      */
     public ClusterView view() {
         var disarmPeriod = cluster().disarmPeriod();

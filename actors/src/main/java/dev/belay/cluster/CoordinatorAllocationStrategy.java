@@ -15,18 +15,19 @@ import scala.concurrent.Future;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Chooses the coordinator of each entity. An entity is the actor that manages a VM or server, and
- * its coordinator is the node on which it runs. The strategy prefers a witness (a node that runs no
- * VMs). It places an entity on a server that the entity manages only if no other voting node is
- * alive (safety.md 25). Each entity has its own shard so that it can be placed individually.
+ * Chooses the node on which each entity (the actor that manages a VM or server) runs. Belay calls
+ * that node the entity's coordinator, which is unrelated to Pekko's shard coordinator.
+ *
+ * <p>The strategy prefers a witness. It avoids any server whose failure the entity must handle
+ * (safety.md 25). Such a server is chosen only if no other voting node is alive. Each entity has
+ * its own shard so that it can be placed individually.
  */
 public final class CoordinatorAllocationStrategy
         extends ShardCoordinator.AbstractShardAllocationStrategy {
     /**
      * The facts that determine an entity's placement.
-     *
-     * @param servers the servers that the entity manages, if any. For a VM's entity, the VM's
-     *     primary server comes first
+     * @param servers for a server's entity, that server. For a VM's entity, the VM's servers, with
+     * the primary first.
      * @param idle whether the entity has no pending action and may therefore be relocated
      */
     public record EntityInfo(List<ServerName> servers, boolean idle) {
@@ -90,8 +91,9 @@ public final class CoordinatorAllocationStrategy
     }
 
     /**
-     * Returns the cost of placing the entity in a region: 0 on a witness, 1 on an unrelated server,
-     * 2 on the VM's secondary server, and 3 on the first of the entity's servers.
+     * Returns the cost of placing the entity in a shard region. A witness costs 0, and an unrelated
+     * server costs 1. For a VM's entity, the secondary server costs 2 and the primary server costs
+     * 3. For a server's entity, that server costs 3.
      */
     private int cost(ActorRef region, EntityInfo entity) {
         var node = host(region).flatMap(nodeDirectory::nodeAt).orElseGet(nodeDirectory::selfNode);

@@ -9,9 +9,9 @@ import java.util.function.LongSupplier;
 
 /**
  * Counts down the period for which an operator has disarmed the cluster (suspended automatic
- * failover). Each node counts on its own monotonic clock, starting when it is notified of the
- * period. Wall clocks therefore do not matter, and the countdown survives the failure of any one
- * node. This class is thread-safe.
+ * failover). Every node runs its own countdown, so the period still ends if one node fails. A node
+ * starts counting when it is notified of the period. It uses its monotonic clock, which wall clock
+ * changes do not affect. This class is thread-safe.
  */
 public final class DisarmCountdown {
     /**
@@ -34,12 +34,7 @@ public final class DisarmCountdown {
         this(InstantSource.system(), System::nanoTime);
     }
 
-    /**
-     * Creates a countdown.
-     *
-     * @param wallClock the wall clock, used only for display
-     * @param monotonicNanos a monotonic clock
-     */
+    /** Creates a countdown that uses the wall clock only for display. */
     DisarmCountdown(InstantSource wallClock, LongSupplier monotonicNanos) {
         this.wallClock = wallClock;
         this.monotonicNanos = monotonicNanos;
@@ -65,8 +60,8 @@ public final class DisarmCountdown {
     }
 
     /**
-     * Converts the period to this node's clock, which may differ from the clock of the node that
-     * stored it. The result is stable unless a clock jumps.
+     * Converts the period to this node's wall clock, which may differ from the clock of the node
+     * that stored the period. The result is stable unless a clock jumps.
      */
     synchronized DisarmPeriod toLocalClock(long periodNumber, DisarmPeriod storedPeriod) {
         if (currentPeriodNumber != periodNumber) {

@@ -18,8 +18,8 @@ public interface JournalFeed {
     record Entry(long offset, String persistenceId, long sequenceNr, Object event) {}
 
     /**
-     * Reads a limited number of entries with {@code offset >= from}, oldest first. The result is
-     * empty at the end of the journal, and may lag behind the latest write.
+     * Reads at most {@code maxEntries} entries with {@code offset >= from}, oldest first. The
+     * result is empty at the end of the journal, and may lag behind the latest write.
      */
     CompletionStage<List<Entry>> read(long from, int maxEntries);
 

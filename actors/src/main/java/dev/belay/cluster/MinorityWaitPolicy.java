@@ -5,18 +5,20 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides when the minority side of a partition downs itself. A side that hosts VMs waits first.
+ * Decides when the minority side of a Pekko cluster partition downs itself. A minority without VMs
+ * downs itself at once.
  *
- * <p>While the journal (the Raft log) has no quorum, the side waits indefinitely, because it can
- * make no decisions and has no cluster to join. Once the journal regains quorum, the disconnected
- * or rebooted nodes should rejoin the Pekko cluster. If the side is still a minority after a
- * timeout, an unreachable member is preventing those nodes from joining. The side then downs itself
- * and rejoins.
+ * <p>A minority that hosts VMs waits for as long as there is no Raft quorum. During that time, it
+ * can make no decisions and has no other cluster to join.
+ *
+ * <p>A restored quorum shows that the missing nodes are running again. They should soon rejoin the
+ * Pekko cluster, but an unreachable Pekko member can block their joining. If they have not rejoined
+ * within a timeout, the minority downs itself and joins again.
  */
 final class MinorityWaitPolicy {
     /**
-     * Checks happen only while nodes are unreachable. A gap longer than this duration therefore
-     * means that the previous partition has healed.
+     * {@link #shouldWait} is called only during a partition. If two calls are further apart than
+     * this duration, they belong to different partitions.
      */
     private static final Duration MAX_GAP_BETWEEN_CHECKS = Duration.ofSeconds(2);
 
@@ -25,9 +27,8 @@ final class MinorityWaitPolicy {
 
     /**
      * Returns whether this side should keep waiting.
-     *
-     * @param hasPekkoMajority whether this side has a majority of the voters in the Pekko cluster
-     * @param hasRaftQuorum whether this node's journal has a quorum
+     * @param hasPekkoMajority whether a majority of the Raft voters are on this side of the Pekko
+     * partition
      * @param now the time on a monotonic clock
      */
     boolean shouldWait(boolean hasPekkoMajority, boolean hasVms, boolean hasRaftQuorum, Duration now) {

@@ -7,7 +7,7 @@ import java.util.function.Predicate;
 
 /**
  * Lists the nodes of the cluster and identifies the local node. The list comes from either static
- * configuration or the journal. In the latter case it can {@link #update change} at any time, so
+ * configuration or the journal. A list from the journal can {@link #update change} at any time, so
  * callers must not cache it.
  */
 public final class NodeDirectory {
@@ -49,7 +49,6 @@ public final class NodeDirectory {
         return List.copyOf(nodes);
     }
 
-    /** Replaces the list after nodes have joined or left. */
     public void update(List<Node> newNodes) {
         nodes = validatedCopy(self, newNodes);
     }
@@ -78,7 +77,7 @@ public final class NodeDirectory {
         return nodes.stream().filter(node -> node.role() == Role.SERVER).toList();
     }
 
-    /** Returns the voting nodes that are unreachable. The local node always counts as reachable. */
+    /** The local node always counts as reachable. */
     public List<ServerName> unreachableVoters(Predicate<ServerName> isReachable) {
         return nodes.stream()
                 .filter(Node::voter)

@@ -10,15 +10,16 @@ import org.apache.pekko.cluster.UniqueAddress;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Determines which nodes are reachable from at least one node on the local side of a partition.
+ * Determines which nodes are reachable from the local side of a partition. The local side consists
+ * of this node and the members that it reaches directly.
  *
- * <p>If only the link between two nodes is broken, Pekko's default is to down both nodes, which
- * terminates their processes. That is unnecessary, because each still reaches the quorum and may
- * keep running its VMs. Belay therefore keeps every node that the local side reaches, provided that
- * this side has a majority of the voters (safety.md 17). Until the link is repaired, the two nodes
- * interact only through other nodes and the journal.
+ * <p>If the local side has a majority of the voters, Belay keeps every node that this side can
+ * reach (safety.md 17). This matters when only the link between two nodes is broken. By default,
+ * Pekko would down both nodes and terminate their processes. With Belay, both keep running their
+ * VMs, because each can still reach the quorum. Until the link is repaired, the two nodes interact
+ * only through other nodes and the journal.
  *
- * <p>This works only if every node monitors all others. The {@code monitored-by-nr-of-members}
+ * <p>This class requires every node to monitor all others. The {@code monitored-by-nr-of-members}
  * setting ensures that.
  */
 public final class PartitionView {
@@ -45,22 +46,19 @@ public final class PartitionView {
         isLocalSideMajority = 2 * voters.stream().filter(this::isOnLocalSide).count() > voters.size();
     }
 
-    /** Returns whether the local side has a majority of the voters. */
     boolean isLocalSideMajority() {
         return isLocalSideMajority;
     }
 
-    /** Returns this node and the members that it reaches. */
     Set<UniqueAddress> localSide() {
         return localSide;
     }
 
     /**
      * Returns whether a node should remain a member even though some nodes cannot reach it.
-     *
-     * @param isDowningOtherNode whether another node is being downed. Its removal needs the
-     *     agreement of all remaining members. A broken link prevents that agreement, so one end of
-     *     each broken link must be downed too
+     * @param isDowningOtherNode whether another node is being downed. If so, one end of each broken
+     * link must be downed too. Pekko removes a downed node only when all remaining members agree,
+     * and a broken link prevents that agreement
      */
     boolean shouldSpareFromDowning(UniqueAddress node, boolean isDowningOtherNode) {
         return isReachedByMajoritySide(node)

@@ -12,22 +12,16 @@ import org.apache.pekko.actor.Address;
 import org.apache.pekko.actor.setup.Setup;
 
 /**
- * Lets the split brain resolver check whether one side of a partition hosts VMs. By default Pekko
- * terminates the node processes on a minority side, which would disrupt those VMs in two ways. A
- * server's lease (its permission to run VMs) would expire during the restart of its node process.
- * Also, a VM that runs on two servers in lockstep can continue without quorum only while both node
- * processes are alive (safety.md 14).
+ * Lets the split brain resolver check whether one side of a partition hosts VMs. By default, Pekko
+ * shuts down every node on the minority side, which would disrupt those VMs in two ways. First, a
+ * server's lease would expire while its node restarts. Second, a lockstep VM can continue without
+ * quorum only while the nodes on both of its servers are running (safety.md 14).
  */
 public final class PartitionWorkload extends Setup {
     private final NodeDirectory nodeDirectory;
     private final ClusterModel model;
     private final BooleanSupplier hasQuorum;
 
-    /**
-     * Creates the setup object.
-     *
-     * @param hasQuorum reports whether this node's journal has a quorum
-     */
     public PartitionWorkload(
             NodeDirectory nodeDirectory, ClusterModel model, BooleanSupplier hasQuorum) {
         this.nodeDirectory = nodeDirectory;
@@ -35,6 +29,7 @@ public final class PartitionWorkload extends Setup {
         this.hasQuorum = hasQuorum;
     }
 
+    /** Returns whether this node's journal has a quorum. */
     public boolean hasQuorum() {
         return hasQuorum.getAsBoolean();
     }

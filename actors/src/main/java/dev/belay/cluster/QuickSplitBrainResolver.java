@@ -27,9 +27,9 @@ import scala.jdk.javaapi.CollectionConverters;
  * Runs Pekko's keep-majority strategy (safety.md 17) every 100 ms. The stock provider's fixed
  * one-second tick would more than double the time needed to down a failed node.
  *
- * <p>There are three exceptions to the strategy. A node that the majority side still reaches is not
- * downed ({@link PartitionView}). A minority side that hosts VMs waits instead of downing itself
- * ({@link PartitionWorkload}, {@link MinorityWaitPolicy}). Decisions are postponed while an
+ * <p>There are three exceptions to the strategy. A node is not downed if it is reachable from the
+ * majority side ({@link PartitionView}). A minority side that hosts VMs waits instead of downing
+ * itself ({@link PartitionWorkload}, {@link MinorityWaitPolicy}). Decisions are postponed while an
  * unreachable server is reconnecting ({@link ReconnectingServers}).
  */
 public final class QuickSplitBrainResolver extends DowningProvider {
@@ -62,9 +62,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
     }
 
     /**
-     * Handles a notification, received on the liveness port, that other nodes have removed a
-     * member. If the member is this node, it leaves the cluster as if Pekko remoting had reported a
-     * quarantine.
+     * Handles a direct notification from another node that a member has been removed. If the member
+     * is this node, it leaves the cluster as if Pekko remoting had reported a quarantine.
      */
     public static void onMemberRemoved(ActorSystem system, long uid) {
         var self = Cluster.get(system).selfUniqueAddress();
@@ -126,9 +125,13 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Applies a decision. Pekko calls this method repeatedly, so the method logs nothing when
-         * there is no node to down. If this node is quarantined, Pekko reports that for every
-         * incoming message, and only the first report is acted on.
+         * Applies a decision and returns the downed nodes.
+         *
+         * <p>Pekko repeats a decision until the nodes are downed. This method does not log the
+         * repetitions.
+         *
+         * <p>If this node is quarantined, Pekko reports the quarantine for every incoming message.
+         * This method acts only on the first report.
          */
         @Override
         public Set<UniqueAddress> actOnDecision(DowningStrategy.Decision decision) {
@@ -240,8 +243,8 @@ public final class QuickSplitBrainResolver extends DowningProvider {
         }
 
         /**
-         * Returns whether the given node is kept because this side still reaches it (see {@link
-         * PartitionView}). No node is kept if the decision downs this whole side.
+         * Returns whether to spare the node because it is reachable from this side (see {@link
+         * PartitionView}). No node is spared if the decision downs this whole side.
          */
         private boolean shouldSpare(UniqueAddress node, DowningStrategy.Decision decision) {
             if (!decision.isIndirectlyConnected()

@@ -8,10 +8,12 @@ import java.util.Optional;
 import org.apache.pekko.actor.setup.Setup;
 
 /**
- * Tracks servers that were unreachable and have just responded on their liveness port again. Their
- * Pekko heartbeats resume later, because TCP doubles its retransmission delay after each lost
- * packet. Downing such a server in the meantime would restart its node process and pause its VMs
- * although the partition has healed.
+ * Tracks servers that were unreachable and have just responded to a liveness probe again. Such a
+ * server gets a grace period in which it is not downed (removed from the Pekko cluster). Downing
+ * the server would needlessly restart its node and pause its VMs.
+ *
+ * <p>The server's Pekko heartbeats resume only with the next TCP retransmission. That can take
+ * seconds, because TCP doubles its retransmission delay after each lost packet.
  */
 public final class ReconnectingServers extends Setup {
     /** The grace period must cover the gap between the TCP retransmissions at about 3 s and 6 s. */
@@ -19,11 +21,11 @@ public final class ReconnectingServers extends Setup {
 
     /**
      * The probe history of a server.
-     *
      * @param runId identifies the process that responded last
      * @param isUnresponsive whether the last probe got no response
-     * @param reconnectedAt when that process first responded after an outage. A heartbeat clears
-     *     this time. Further outages do not reset it, so the grace period is bounded
+     * @param reconnectedAt the start of the grace period: when that process first responded after
+     * an outage. A heartbeat clears this time. Further outages leave it unchanged, so they cannot
+     * extend the grace period
      */
     private record ProbeState(
             String runId, boolean isUnresponsive, Optional<Duration> reconnectedAt) {

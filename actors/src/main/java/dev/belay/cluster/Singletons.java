@@ -34,14 +34,14 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Defines all singletons. A singleton is event-sourced state that exists once per cluster
- * (unrelated to Pekko Cluster Singleton). Its entity can run on any node. Each node uses an
- * instance of this class to keep a local copy of all singleton states.
+ * Defines all singletons. A singleton is event-sourced state that exists once per cluster, and its
+ * entity can run on any node. Each node uses an instance of this class to keep a local copy of all
+ * singleton states. The term is unrelated to Pekko Cluster Singleton.
  */
 public final class Singletons {
     /**
-     * The shard region for all new singletons. Each additional region would cost every node memory
-     * and messages.
+     * The shard region that most singletons share. Use it for any new singleton, because each
+     * additional region costs memory and messages on every node.
      */
     public static final String SHARED_REGION = "cluster";
 

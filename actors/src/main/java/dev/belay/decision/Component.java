@@ -4,10 +4,10 @@ import dev.belay.model.WireName;
 
 /**
  * A server component that can fail independently, and its last observed health.
- *
  * @param name identifies the component within its kind: the bridge name for an uplink, or a
- *     directory for a disk
- * @param reason describes the problem; empty if the component is healthy
+ * directory for a disk
+ * @param reason describes the problem. For a healthy component, it is empty or a warning, such as
+ * low disk space
  */
 public record Component(Kind kind, String name, Health health, @WireName("why") String reason) {
     public enum Kind {
@@ -44,7 +44,6 @@ public record Component(Kind kind, String name, Health health, @WireName("why") 
         return "%s %s %s%s".formatted(kind, name, health, isUnhealthy() ? " (" + reason + ")" : "");
     }
 
-    /** Compares kind and name, ignoring health. */
     public boolean isSameComponent(Component other) {
         return kind == other.kind && name.equals(other.name);
     }

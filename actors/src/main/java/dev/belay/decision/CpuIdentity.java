@@ -13,11 +13,10 @@ import java.util.stream.Stream;
 /**
  * The virtual CPU that QEMU provides on one server. It is stored as text in {@link QemuInfo#cpu},
  * whose format cannot change. Releases up to 0.2.0 report only the model.
- *
  * @param vendor empty if only the model is known
  * @param missingFeatures the features that the model includes but the server lacks
  * @param tscKhz the rate of the time stamp counter (TSC); 0 under emulation
- * @param level the highest level that the server can provide
+ * @param level the highest x86-64 level that the server can provide
  * @param hostFeatureHash a hash of all features that the server can provide; empty if unknown
  * @param flags the {@link CpuFlags} that the server can provide
  * @param scalesTsc whether a guest that migrates to this server can keep its previous TSC rate
@@ -34,7 +33,10 @@ public record CpuIdentity(
     /** The model that a server reports if {@code belay.qemu.cpu} is not set. */
     public static final String DEFAULT_MODEL = "default";
 
-    /** The TSC rate is measured at each boot and varies slightly. KVM uses the same tolerance. */
+    /**
+     * TSC rates within this tolerance count as the same, because the rate is measured at each boot
+     * and varies slightly. KVM uses the same tolerance.
+     */
     private static final long TSC_TOLERANCE_PPM = 250;
 
     private static final Pattern DETAILS_PATTERN =
@@ -90,17 +92,17 @@ public record CpuIdentity(
     }
 
     /**
-     * Returns the highest CPU level that all servers support, for use in a new VM. The result is
-     * empty if any server supports no level. It is also empty if any server has a configured CPU
-     * model, because that setting takes precedence.
-     *
-     * @param serverReports an element is empty if that server has not reported yet
+     * Returns the highest x86-64 level that all servers support, for use in a new VM. The result is
+     * empty if any server is below the lowest level. It is also empty if any server has a
+     * configured CPU model, because that setting takes precedence.
+     * @param serverReports one element per server, empty if that server has not reported yet
      */
     public static Optional<CpuLevel> commonLevel(List<Optional<QemuInfo>> serverReports) {
         var common = CpuLevel.V3;
         for (var report : serverReports) {
             var cpu = parse(report.map(QemuInfo::cpu).orElse(DEFAULT_MODEL));
-            // Every server built since 2011 supports x86-64-v2.
+            // If the features are unknown, assume x86-64-v2, which every server built since 2011
+            // supports.
             var level = cpu.hostFeatureHash.isEmpty() ? Optional.of(CpuLevel.V2) : cpu.level;
             if (level.isEmpty() || !cpu.model.equals(DEFAULT_MODEL)) {
                 return Optional.empty();

@@ -27,11 +27,9 @@ public sealed interface Decision<E, A> {
     enum Reason {
         /** No VM or server has the given name. */
         NOT_FOUND,
-        /** The name is taken. */
         EXISTS,
         /** The request is not allowed in the current state. */
         CONFLICT,
-        /** Belay does not support the request. */
         UNSUPPORTED
     }
 

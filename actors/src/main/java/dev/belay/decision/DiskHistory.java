@@ -12,17 +12,17 @@ import java.util.Optional;
 /**
  * Records which mirrored disk files belong to a VM and whether they must already exist. VM names
  * can be reused, so files are attributed to a VM by the {@link Epoch} in which they were created.
- * Epochs keep increasing across VMs with the same name.
- *
+ * The epoch is a counter that increases with each start, and continues across VMs with the same
+ * name.
  * @param predecessorEpoch the latest epoch of an earlier VM with this name. Files from that epoch
- *     or before belong to this VM only if it inherited them
+ * or before belong to this VM only if it inherited them
  * @param hasRun whether the guest has definitely run, in which case a missing disk means data loss
  * @param inheritedEpochs the epochs of earlier VMs whose disks this VM inherited
  * @param newDiskNames recently added disks, which the guest may not have used yet. They are created
- *     if they are missing
+ * if they are missing
  * @param orphanedDisks unused disks that are stored under this VM's name, latest first
  * @param inheritance the disks to take over from a VM with another name. The transfer happens on
- *     the server where this VM first runs
+ * the server where this VM first runs
  */
 public record DiskHistory(
         @WireName("before") Epoch predecessorEpoch,
@@ -36,7 +36,7 @@ public record DiskHistory(
 
     public static final DiskHistory HAS_RUN = new DiskHistory(Epoch.NONE, true);
 
-    /** Older entries are dropped from the history, but their files are not deleted. */
+    /** Entries beyond this limit are dropped from the history, but their files are not deleted. */
     private static final int MAX_ORPHANED_ENTRIES = 20;
 
     /** The epochs from {@code after} (exclusive) to {@code upTo} (inclusive). */
@@ -68,7 +68,6 @@ public record DiskHistory(
         orphanedDisks = orphanedDisks.stream().limit(MAX_ORPHANED_ENTRIES).toList();
     }
 
-    /** Creates a history without added, inherited or orphaned disks. */
     public DiskHistory(Epoch predecessorEpoch, boolean hasRun) {
         this(predecessorEpoch, hasRun, List.of(), List.of(), List.of(), Optional.empty());
     }

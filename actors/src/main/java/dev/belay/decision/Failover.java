@@ -11,12 +11,11 @@ import java.util.Optional;
 
 /**
  * The report of a failover. Steps are added as the failover progresses.
- *
  * @param number the sequence number among the VM's failovers, starting at 1, or {@link #PLANNED}
- *     for a planned migration. Older releases numbered planned migrations too
+ * for a planned migration. Earlier Belay releases gave planned migrations a sequence number too.
  * @param to the server that took over; empty until the takeover
- * @param endedAt when the VM was running again; empty until then, or if the VM was no longer meant
- *     to run
+ * @param endedAt when the VM was running again. The value is empty until then, and stays empty if
+ * the VM is no longer meant to run.
  */
 public record Failover(
         int number,
@@ -45,8 +44,8 @@ public record Failover(
     }
 
     /**
-     * Returns when the first symptom was observed. This can precede {@code startedAt}, because
-     * evidence is added to the report after the failover begins.
+     * Returns when the first symptom was observed. This can precede {@code startedAt}, because the
+     * steps include the observations that led to the failover.
      */
     public Instant firstSymptomAt() {
         return steps.stream()
@@ -57,7 +56,8 @@ public record Failover(
     }
 
     /**
-     * Returns the time from the first symptom until the VM ran again, or empty if it has not yet.
+     * Returns the time from the first symptom until the VM ran again, or empty if the VM has not
+     * run again.
      */
     public Optional<Duration> duration() {
         return endedAt.map(end -> Duration.between(firstSymptomAt(), end));
@@ -67,7 +67,7 @@ public record Failover(
         return number == PLANNED;
     }
 
-    /** Converts a planned migration into a numbered failover, after a failure interrupted it. */
+    /** Converts a planned migration that was interrupted by a failure into a numbered failover. */
     public Failover asUnplanned(int newNumber, String newCause) {
         return new Failover(newNumber, newCause, from, to, startedAt, endedAt, steps);
     }

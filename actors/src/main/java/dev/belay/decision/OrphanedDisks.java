@@ -13,11 +13,11 @@ import java.util.TreeSet;
 
 /**
  * Mirrored disks that are no longer used by any VM. Their files remain on the servers.
- *
  * @param upToDateServers the servers whose copies are up to date
- * @param epochs the epochs (run numbers) of the VM that owned the disks, latest last
+ * @param epochs the epochs (run numbers) during which the former VM owned the disks, in ascending
+ * order
  * @param detached true if the disks were detached from a VM; false if the VM was deleted or
- *     reverted
+ * reverted
  */
 public record OrphanedDisks(
         List<DiskSpec> disks,
@@ -38,8 +38,8 @@ public record OrphanedDisks(
     }
 
     /**
-     * Returns the owner's latest epoch. It identifies this entry among the orphaned disks with the
-     * same VM name.
+     * Returns the last epoch in which the VM owned these disks. This epoch distinguishes them from
+     * other disks that were orphaned under the same VM name.
      */
     public Epoch lastEpoch() {
         return epochs.getLast().upTo();

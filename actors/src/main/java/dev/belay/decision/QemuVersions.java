@@ -18,15 +18,17 @@ public final class QemuVersions {
                 && Arrays.compare(numbers(version), numbers(other)) > 0;
     }
 
-    /** Returns whether the versions differ at most in the patch level. */
     public static boolean isSameMinorVersion(String version, String other) {
         return majorAndMinor(version).equals(majorAndMinor(other));
     }
 
     /**
-     * Returns whether a guest can migrate between these QEMU versions. The CPU models "host" and
-     * "max" require the same release series, because their features vary between releases. For all
-     * other models, the VM's machine type fixes the features.
+     * Returns whether a guest can migrate between these QEMU versions. The target must not be
+     * older.
+     *
+     * <p>The CPU models "host" and "max" also require the same major and minor version, because
+     * their features vary between releases. For all other models, the VM's machine type determines
+     * the features.
      */
     public static boolean canMigrate(String from, String to, String cpu) {
         return from.equals(to)

@@ -3,8 +3,7 @@ package dev.belay.decision;
 import dev.belay.model.PairPurpose;
 
 /**
- * The stages of copying a running VM to a second server. The first three set up lockstep, in which
- * the VM runs on both servers.
+ * The stages of copying a running VM to a second server. The first three stages establish lockstep.
  */
 public enum SyncStage {
     /** The second server receives a copy of each disk while the guest runs. */

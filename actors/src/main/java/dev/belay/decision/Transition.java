@@ -3,9 +3,9 @@ package dev.belay.decision;
 import java.util.List;
 
 /**
- * The result of a server-side state machine step: the next state and the commands to execute in
- * order. If a command fails, the remaining commands and the new state are discarded, and the input
- * is delivered again later.
+ * The result of one step of a state machine that runs on a server: the next state, and the commands
+ * to execute in order. If a command fails, the remaining commands and the next state are discarded,
+ * and the input is delivered again later.
  */
 public record Transition<S, C>(S state, List<C> commands) {
     public Transition {

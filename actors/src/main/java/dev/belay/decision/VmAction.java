@@ -27,15 +27,17 @@ public sealed interface VmAction {
     record Reserve(ServerName server, Epoch epoch, int memoryMiB) implements VmAction {}
 
     /**
-     * Releases the VM's reservations on the server, up to and including the given epoch. None of
-     * those replicas runs there.
+     * Releases the VM's reservations on the server, up to and including the given epoch. The sender
+     * guarantees that no replica with such an epoch runs there.
      */
     record Release(ServerName server, Epoch upTo) implements VmAction {}
 
-    /** Asks the server's entity whether this incarnation is still valid. */
+    /**
+     * Asks the server's entity whether this incarnation (generation of the server) is still valid.
+     */
     record CheckIncarnation(ServerName server, Incarnation incarnation) implements VmAction {}
 
-    /** A command for the server that holds the run right. */
+    /** A command for the server that hosts the replica. */
     sealed interface ReplicaCommand extends VmAction {
         ReplicaId replicaId();
     }
@@ -68,8 +70,8 @@ public sealed interface VmAction {
     record CheckGuestHealth(@WireName("right") ReplicaId replicaId) implements ReplicaQuery {}
 
     /**
-     * Asks whether a job is still running. If it is not, the reply is {@link
-     * VmInput.DiskJobFinished}.
+     * Asks whether a disk job, such as a backup, is still running. If it is not, the reply is
+     * {@link VmInput.DiskJobFinished}.
      */
     record CheckDiskJob(DiskJob job) implements ReplicaCommand {
         @Override
@@ -80,8 +82,8 @@ public sealed interface VmAction {
 
     /**
      * Asks whether the replica is still running, and notifies its server that lockstep has been
-     * committed to the journal. From then on, the peer can vouch for the replica, that is, keep it
-     * running even if its server's lease expires (safety.md 14).
+     * committed to the journal. From then on, the peer can permit the replica to keep running even
+     * if the lease of the replica's server expires (safety.md 14).
      */
     record CheckRunningInLockstep(
             @WireName("right") ReplicaId replicaId, @WireName("partner") ReplicaId peer)
@@ -128,8 +130,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * Instructs the winner to continue alone after its pair has split. The reply is {@link
-     * VmInput.SoloDone}.
+     * Instructs one replica of a pair (the winner) to continue without its peer (the loser). The
+     * reply is {@link VmInput.SoloDone}.
      */
     record GoSolo(ReplicaId winner, ReplicaId loser) implements ReplicaCommand {
         @Override
@@ -151,8 +153,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * Inserts these ISOs into the guest's CD drives. The guest must be running on a single server.
-     * There is no reply.
+     * Inserts these ISOs into the guest's CD drives. The sender must ensure that the guest runs on
+     * only one server. There is no reply.
      */
     record SetIsos(@WireName("right") ReplicaId replicaId, List<CdromSpec> drives)
             implements ReplicaCommand {
@@ -162,10 +164,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * Instructs the primary to take a checkpoint before a planned switchover, so that the secondary
+     * Instructs the primary to take a checkpoint before a planned handover, so that the secondary
      * has the latest state. The reply is {@link VmInput.HandOver}, even if the checkpoint fails.
-     *
-     * @param userRequested see {@link VmInput.HandOver}
      */
     record ForceCheckpoint(
             ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
@@ -177,8 +177,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * Enlarges the replica's disks, which must not have a second copy at that time. The reply is
-     * {@link VmInput.DisksGrown}.
+     * Enlarges the replica's disks. The sender must ensure that the disks are not being replicated
+     * to a second server. The reply is {@link VmInput.DisksGrown}.
      */
     record GrowDisks(@WireName("right") ReplicaId replicaId, List<DiskSpec> disks)
             implements ReplicaCommand {
@@ -188,7 +188,8 @@ public sealed interface VmAction {
     }
 
     /**
-     * Schedules {@link VmInput.HandOver}, in case the primary's server does not send it in time.
+     * Schedules {@link VmInput.HandOver} as a fallback, in case the primary's server does not send
+     * that input in time.
      */
     record ScheduleHandOver(
             Duration timeout, ReplicaId primary, ReplicaId secondary, boolean userRequested)
@@ -198,13 +199,17 @@ public sealed interface VmAction {
     record ScheduleBackOffEnd(Duration delay, Epoch epoch) implements VmAction {}
 
     /**
-     * Schedules {@link VmInput.DeadlineExtensionExpired}. The peer has terminated, but the other replica
-     * may keep running until the peer's last vouch expires. The delay starts now, and covers both
-     * the longest lease and the grace period for a node restart.
+     * Schedules {@link VmInput.DeadlineExtensionExpired}. Before {@code peer} terminated, it may
+     * have permitted the other replica of its pair to keep running without a lease. The timer waits
+     * until any such permission has expired. The wait starts now, and covers both the longest lease
+     * and the grace period for a node restart.
      */
     record ScheduleDeadlineExtensionExpiry(ReplicaId peer) implements VmAction {}
 
-    /** Schedules {@link VmInput.PriorityWaitElapsed}. */
+    /**
+     * Schedules {@link VmInput.PriorityWaitElapsed}, which ends the wait for VMs of higher
+     * priority.
+     */
     record SchedulePriorityTimeout(Duration timeout, Epoch epoch) implements VmAction {}
 
     /** Schedules {@link VmInput.SyncTimedOut}. */

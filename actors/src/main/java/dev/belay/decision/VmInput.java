@@ -16,20 +16,15 @@ import java.util.Optional;
 /**
  * An input to a VM's entity (its event-sourced actor): a user request, a notification or a timer.
  *
- * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server.
- * Notifications include the run right, so that stale notifications can be detected. The primary
- * replica may be paired with a lockstep secondary (a live copy of the guest) or a mirror (a copy of
- * only the disks).
+ * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server. Each new
+ * replica gets a higher {@link Epoch}. Notifications include the replica ID, so that stale
+ * notifications can be detected. The primary replica may be paired with a lockstep secondary or
+ * with a mirror, which copies only the disks.
  */
 public sealed interface VmInput {
     /** A request from a user. */
     sealed interface Request extends VmInput {}
 
-    /**
-     * Creates a VM.
-     *
-     * @param start whether to start the VM immediately
-     */
     record Create(VmSpec spec, boolean start) implements Request {}
 
     /**
@@ -46,7 +41,7 @@ public sealed interface VmInput {
             @WireName("left") AvailableDisks diskSource)
             implements Request {}
 
-    /** The remaining disks of deleted VMs that had the given name. */
+    /** The disks left behind by deleted VMs of this name. */
     record AvailableDisks(VmName vm, @WireName("remains") List<OrphanedDisks> orphanedDisks) {
         public AvailableDisks {
             orphanedDisks = List.copyOf(orphanedDisks);
@@ -68,8 +63,7 @@ public sealed interface VmInput {
 
     /**
      * Powers off the VM, and recreates its mirrored disks from the images in {@code spec}.
-     *
-     * @param baseSpec the specification that {@code spec} was derived from
+     * @param baseSpec the spec that {@code spec} was derived from
      */
     record Revert(VmSpec spec, @WireName("from") VmSpec baseSpec) implements Request {}
 
@@ -193,18 +187,14 @@ public sealed interface VmInput {
     record SecondaryReady(ReplicaId secondary, @WireName("at") PairAddress address)
             implements PairNotification {}
 
-    /**
-     * The sync has made progress.
-     *
-     * @param percent the progress within this stage
-     */
+    /** Reports the progress within one stage of the sync. */
     @WireName("RaiseAdvanced")
     record SyncAdvanced(ReplicaId primary, ReplicaId secondary, SyncStage stage, int percent)
             implements PairNotification {}
 
     /**
-     * The primary reports that the sync is complete. From now on, it continues alone only when
-     * instructed to, even if its node process restarts.
+     * The primary reports that the sync is complete. From now on, the primary continues without the
+     * secondary only on the entity's command, even after the primary's node process restarts.
      */
     @WireName("PairRaised")
     record SyncCompleted(ReplicaId primary, ReplicaId secondary, List<Timing> timings)
@@ -215,23 +205,21 @@ public sealed interface VmInput {
     }
 
     /**
-     * The secondary confirms that the sync is complete. It is asked only after {@link
-     * SyncCompleted}. Its server now treats its disk copies as complete, even if the node process
-     * restarts.
+     * The secondary confirms that the sync is complete. The entity requests this confirmation only
+     * after {@link SyncCompleted}. The secondary's server now treats its disk copies as complete,
+     * even if the node process restarts.
      */
     @WireName("LockstepSeen")
     record SyncConfirmed(ReplicaId primary, ReplicaId secondary) implements PairNotification {}
 
-    /**
-     * The primary is a standalone replica again, and never reached lockstep with this secondary.
-     */
+    /** The sync failed before the pair reached lockstep, and the primary runs alone again. */
     @WireName("RaiseFailed")
     record SyncFailed(ReplicaId primary, ReplicaId secondary, @WireName("why") String reason)
             implements PairNotification {}
 
     /**
-     * A replica (the claimant) lost contact with its peer or failed to sync with it, and asks to
-     * continue alone. Until the request is granted, the claimant stays paired, and its network
+     * A replica (the claimant) asks to continue alone, because it lost contact with its peer or
+     * their sync failed. Until the request is granted, the claimant stays paired, and its network
      * output may be blocked.
      */
     @WireName("PartnerLost")
@@ -252,7 +240,10 @@ public sealed interface VmInput {
     record HandOver(ReplicaId primary, ReplicaId secondary, @WireName("asked") boolean userRequested)
             implements PairNotification {}
 
-    /** The pair has split, and the winner now runs alone with its network output unblocked. */
+    /**
+     * The pair has split. The winner (the replica that was chosen to continue) now runs alone, or
+     * "solo", with its network output unblocked.
+     */
     record SoloDone(ReplicaId winner, ReplicaId loser, List<Timing> timings)
             implements PairNotification {
         public SoloDone {
@@ -261,8 +252,9 @@ public sealed interface VmInput {
     }
 
     /**
-     * The guest has been fully migrated to the lender. The lender is the mirror whose disks the
-     * guest was already using. The guest is paused on the primary and never resumes there.
+     * A migration has finished sending the guest's memory. The guest is paused on the primary and
+     * never resumes there.
+     * @param diskLender the migration target: a mirror whose disks the guest was already using
      */
     record GuestSent(ReplicaId primary, @WireName("lender") ReplicaId diskLender) implements PairNotification {}
 
@@ -280,13 +272,15 @@ public sealed interface VmInput {
         }
     }
 
-    /** No replica of this incarnation or an older incarnation is running. */
+    /** Fencing has proved that the server runs no replica of this or an earlier incarnation. */
     record FenceProved(ServerName server, Incarnation incarnation, FencingProof proof)
             implements VmInput {}
 
     /**
-     * The last vouch of a terminated lockstep peer has expired, according to this entity's clock. A
-     * vouch permits the other replica to keep running for a while without a lease (safety.md 14).
+     * The last deadline extension that {@code peer} granted has expired, by this entity's clock. An
+     * extension lets the other replica of a lockstep pair keep running without a lease (safety.md
+     * 14).
+     * @param peer a lockstep replica that has terminated
      */
     @WireName("Outlived")
     record DeadlineExtensionExpired(ReplicaId peer) implements VmInput {}
@@ -316,7 +310,6 @@ public sealed interface VmInput {
     /** Triggers a reevaluation, because the state of the servers may have changed. */
     record Tick() implements VmInput {}
 
-    /** The reason why a replica terminated. */
     enum Cause {
         /** QEMU exited or was killed. */
         DIED,

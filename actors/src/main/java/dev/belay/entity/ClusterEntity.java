@@ -24,10 +24,12 @@ import org.apache.pekko.persistence.typed.javadsl.Effect;
  * The event-sourced actor for cluster-wide state. It executes {@link ClusterStateMachine}. There is
  * a single instance, which can run on any voting node.
  *
- * <p>An operator can disarm the cluster, which suspends automatic failover for a set period. Every
- * node counts that period down on its monotonic clock, and this entity uses the countdown of its
- * current node. It falls back to the wall clock only if no node has a countdown. {@link
- * DisarmPeriod#remaining} limits the result in that case.
+ * <p>An operator can disarm the cluster, which suspends automatic failover for a set period. These
+ * periods are numbered consecutively. Every node counts the current period down on its monotonic
+ * clock, and a newly started node obtains the countdown from the others. This entity ends the
+ * period when the local node's countdown expires. If no countdown is available, the entity uses the
+ * wall clock. A wrong wall clock cannot make the period endless (see {@link
+ * DisarmPeriod#remaining}).
  */
 public final class ClusterEntity
         extends StateMachineEntity<
@@ -168,8 +170,8 @@ public final class ClusterEntity
     }
 
     /**
-     * Returns the remaining time according to this node's wall clock. The result has a lower bound,
-     * which leaves time to obtain the countdown from other nodes.
+     * Returns the remaining time according to this node's wall clock. A very short result is raised
+     * to a minimum, so that this node has time to obtain the countdown from other nodes.
      */
     private static Duration remainingByWallClock(DisarmPeriod period) {
         var remaining = period.remaining(Instant.now());

@@ -5,7 +5,10 @@ import java.util.function.Function;
 
 /** The reply of an entity (an event-sourced actor) to a request. */
 public sealed interface Reply<S> {
-    /** The requested change has been persisted or was already in effect. */
+    /**
+     * The requested change has been persisted or was already in effect.
+     * @param state the entity's resulting state
+     */
     record Done<S>(S state) implements Reply<S> {}
 
     record Refused<S>(Decision.Reason reason, String message) implements Reply<S> {}
@@ -18,7 +21,6 @@ public sealed interface Reply<S> {
         };
     }
 
-    /** Returns a refusal for a request that conflicts with the current state. */
     static <S> Reply<S> conflict(String message) {
         return new Refused<>(Decision.Reason.CONFLICT, message);
     }

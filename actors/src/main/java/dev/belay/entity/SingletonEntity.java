@@ -64,7 +64,7 @@ public final class SingletonEntity<I, E, S> extends StateMachineEntity<Message, 
 
     @Override
     @SuppressWarnings(
-            "unchecked") // Senders address this entity through its Singleton, which fixes I and S.
+            "unchecked") // Senders create requests through this entity's Singleton, which has the same type arguments.
     protected Effect<Object, S> onMessage(S state, Message message) {
         if (!(message instanceof Request<?, ?>)) {
             return Effect().unhandled();

@@ -29,12 +29,13 @@ import org.apache.pekko.persistence.typed.javadsl.RetentionCriteria;
 import org.apache.pekko.persistence.typed.javadsl.SignalHandler;
 
 /**
- * Base class for an entity: an event-sourced actor that runs a pure state machine. The entity
- * persists the state machine's events and then dispatches its actions (side effects). It contains
- * no rules of its own. Only the journal survives a crash, so pending actions are derived from the
- * recovered state and resent. If a write fails or is rejected, the entity restarts and replays its
- * events.
+ * Base class for an entity: an event-sourced actor that runs a pure state machine. The state
+ * machine makes all decisions. The entity persists the resulting events and then dispatches the
+ * resulting actions (side effects).
  *
+ * <p>Actions are not persisted. After a crash, the entity derives the pending actions from its
+ * recovered state and resends them. If a write fails or is rejected, the entity restarts and
+ * replays its events.
  * @param <M> the actor's message type
  * @param <I> the state machine's input type
  * @param <E> the event type
@@ -60,7 +61,6 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
 
     public record EntityContext<M>(ActorContext<M> context, TimerScheduler<M> timers) {}
 
-    /** Wraps the entity so that it restarts with backoff on failure. */
     protected static <M> Behavior<M> supervised(Function<EntityContext<M>, Behavior<M>> factory) {
         return Behaviors.<M>supervise(
                         Behaviors.setup(context ->
@@ -89,7 +89,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     /** Called after replay, before any message is handled. */
     protected void onRecovered(S state) {}
 
-    /** Called with each new state once it is persisted. */
+    /** Called with the recovered state, and with each new state once it is persisted. */
     protected void onPersisted(S state) {}
 
     /** Formats a value for logging, omitting long parts that are available elsewhere. */
@@ -110,7 +110,7 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
      */
     protected void onStop() {}
 
-    /** Returns whether the input arrives so often that ignoring it should not be logged. */
+    /** Returns whether the input is too frequent to log each time the state machine ignores it. */
     protected boolean isRoutine(I input) {
         return false;
     }
@@ -156,11 +156,11 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     /**
-     * Forces a replay if another instance of this entity has persisted newer events. Normally a
-     * rejected write triggers the replay, but an idle entity never writes and would stay stale.
-     *
+     * Throws if another instance of this entity has persisted newer events. The exception makes
+     * this instance restart and replay those events. Without this check, a stale instance would
+     * restart only when its next write is rejected, and an idle instance would stay stale forever.
      * @param latestSequenceNr the highest sequence number that this node has read from the journal
-     *     for this entity
+     * for this entity
      */
     protected final void restartIfBehind(long latestSequenceNr) {
         long localSequenceNr = lastSequenceNumber(context);
@@ -253,9 +253,8 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
 
     /**
      * Persists the events and then dispatches the actions.
-     *
-     * @param logDecision runs last once the events are persisted, even if a dispatch or callback
-     *     throws
+     * @param logDecision runs as the final step after a successful write, even if a dispatch or
+     * callback throws
      */
     private Effect<Object, S> persistAndDispatch(
             List<E> events,
@@ -292,8 +291,8 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     /**
-     * Runs after the actions are dispatched, so that logging does not delay them. The journal
-     * itself logs events that it could not persist.
+     * Runs after the actions are dispatched, so that logging does not delay them. If the write
+     * fails, this method is not called, and the journal logs the events instead.
      */
     private void logAccepted(S previousState, I input, List<E> events) {
         if (!events.isEmpty()) {
@@ -308,8 +307,9 @@ public abstract class StateMachineEntity<M, I, E, S, A> extends EventSourcedBeha
     }
 
     /**
-     * Sends {@code message} to this entity after {@code delay}. Repeating the action does not reset
-     * a running timer. The timer is monotonic and does not survive a restart.
+     * Sends {@code message} to this entity after {@code delay}. The action is the timer's key, and
+     * a second call with the same action does not reset a running timer. The timer is monotonic and
+     * does not survive a restart.
      */
     protected final void scheduleOnce(A action, Duration delay, M message) {
         if (!timers.isTimerActive(action)) {

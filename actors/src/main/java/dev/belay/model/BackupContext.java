@@ -3,16 +3,14 @@ package dev.belay.model;
 import java.util.List;
 
 /**
- * What the cluster's event journal records about a VM and about the target directory of the VM's
- * next backup.
- *
+ * The facts from the cluster log that a server needs to back up a VM to a target directory.
  * @param vmId distinguishes this VM from earlier VMs with the same name
- * @param sourceImages the source files of the VM's disks. If the VM was restored from a backup, they
- *     identify that backup
- * @param recordedBackupNames the names of the VM's recorded backups with the same target and series, oldest
- *     first
- * @param latestBackupPerServer the latest backup that each server wrote to the target, regardless of the VM,
- *     oldest first
+ * @param sourceImages the source files of the VM's disks. If the VM was restored from a backup,
+ * these files identify that backup
+ * @param recordedBackupNames the names of the VM's recorded backups that have the same target and
+ * series (such as daily or manual) as the new backup, oldest first
+ * @param latestBackupPerServer each server's latest backup in the target directory, regardless of
+ * VM, oldest first
  */
 public record BackupContext(
         String clusterId,

@@ -21,8 +21,8 @@ public record ByteProgress(long done, long total) {
     private static String formatSize(long bytes) {
         double amount = bytes / 1024.0;
         int unitIndex = 0;
-        // Allow up to four digits before switching to a larger unit, so that the progress of a
-        // large disk stays visible.
+        // Allow up to four digits before switching to a larger unit, so that the number keeps
+        // changing visibly even for a large disk.
         for (; amount >= 10_000 && unitIndex < UNITS.size() - 1; unitIndex++) {
             amount /= 1024;
         }

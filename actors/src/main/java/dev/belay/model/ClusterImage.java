@@ -17,7 +17,10 @@ public record ClusterImage(
         @WireName("medium") boolean iso,
         long bytes,
         int sizeMiB) {
-    /** Excludes '/' and '@', so that a name cannot be mistaken for a path or a reference. */
+    /**
+     * Excludes '/' and '@', so that a name cannot be mistaken for a path or for a {@link
+     * #reference}.
+     */
     public static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,59}");
 
     private static final char CHECKSUM_SEPARATOR = '@';
@@ -37,7 +40,8 @@ public record ClusterImage(
     }
 
     /**
-     * Returns whether a path in a VM spec refers to a cluster image rather than a server's file.
+     * Returns whether a path in a VM spec refers to a cluster image rather than to a file on a
+     * server.
      */
     public static boolean isClusterImage(String path) {
         return !path.startsWith("/");

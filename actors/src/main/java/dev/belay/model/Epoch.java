@@ -1,9 +1,9 @@
 package dev.belay.model;
 
 /**
- * The sequence number of a {@link ReplicaId}, the permission for one server to run a VM. Each new
- * run right of a VM gets the next number, and numbers are never reused. Zero means that the VM has
- * never run.
+ * The sequence number of a replica, which is a VM's process on one server (see {@link ReplicaId}).
+ * Each new replica of a VM gets the next number, and numbers are never reused. Zero means that the
+ * VM has never run.
  */
 public record Epoch(long value) {
     public static final Epoch NONE = new Epoch(0);

@@ -1,25 +1,30 @@
 package dev.belay.model;
 
 /**
- * Accompanies an event to check or change a server's status. The journal (the cluster's replicated
- * event log) applies the guard and stores the event in one atomic step (safety.md 3). One entity's
- * event can thus depend on another entity's state. Each guard is named after what its event does to
- * a server's {@link Incarnation}.
+ * Checks or changes a server's status when an event is stored. The journal (the cluster's
+ * replicated event log) applies the guard and stores the event in one atomic step (safety.md 3). If
+ * the guard is rejected, the event is not stored.
+ *
+ * <p>Each guard refers to an {@link Incarnation}, the generation number under which the server was
+ * admitted to the cluster.
  */
 public sealed interface JournalGuard {
     ServerName server();
 
     Incarnation incarnation();
 
-    /** Describes the guard in a refusal. Voters store this text, so all builds must agree on it. */
+    /**
+     * Returns the guard's description for a rejection message. All builds must produce the same
+     * text, because it becomes part of the state that the Raft voters replicate.
+     */
     default String wireText() {
         return "%s[server=%s, incarnation=%s]"
                 .formatted(WireNames.of(getClass()), server(), incarnation());
     }
 
     /**
-     * Accompanies the grant of a {@link ReplicaId}. Accepted only if {@code incarnation} is the
-     * server's latest and is neither suspect nor fenced.
+     * Accompanies an event that permits a server to run a VM. Accepted only if {@code incarnation}
+     * is the server's latest and is neither suspect nor fenced.
      */
     record Grants(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
@@ -30,22 +35,22 @@ public sealed interface JournalGuard {
     record Admits(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * Marks the incarnation as suspected of having failed. It gets no leases or run rights until a
-     * {@link Trusts} guard is stored. Accepted only if the incarnation is the server's latest and
-     * is not fenced.
+     * Marks the incarnation as suspected of having failed. It gets no leases and no permission to
+     * start VMs until a {@link Trusts} guard is stored. Accepted only if the incarnation is the
+     * server's latest and is not fenced.
      */
     @WireName("Doubts")
     record Suspects(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * Allows a suspect incarnation to receive leases and run rights again. Accepted under the same
+     * Allows a suspect incarnation to receive leases and start VMs again. Accepted under the same
      * conditions as {@link Suspects}.
      */
     record Trusts(ServerName server, Incarnation incarnation) implements JournalGuard {}
 
     /**
-     * Permanently denies leases and run rights to this incarnation and all older incarnations.
-     * Never rejected.
+     * Permanently denies leases and VM starts to this incarnation and all older incarnations. Never
+     * rejected.
      */
     record Fences(ServerName server, Incarnation incarnation) implements JournalGuard {}
 }

@@ -3,24 +3,29 @@ package dev.belay.model;
 import java.time.Duration;
 
 /**
- * The timing parameters of a lease. A lease is a server's short-lived permission to run VMs. All
- * servers must agree on these values, because the lease holder and a server that waits for the
- * expiry each measure the time themselves. The journal therefore records each server's terms.
+ * The timing parameters of a lease. A lease is a server's short-lived permission to run VMs.
+ *
+ * <p>All servers must use the same values. Otherwise one server could treat a lease as expired
+ * while its holder still uses it. The journal records each server's terms, so that a difference can
+ * be detected.
  *
  * <p>The two replicas of a lockstep VM can keep running after their leases expire. Each replica
  * vouches for its peer: it confirms that lockstep is intact, which extends the time that the peer
  * may run.
- *
  * @param renewalInterval the interval between renewals
  * @param margin the additional wait before a lease counts as expired; it covers clock drift plus a
- *     safety allowance
+ * safety allowance
  */
 public record LeaseTerms(Duration duration, @WireName("renewal") Duration renewalInterval, Duration margin) {
     /**
-     * How long a lockstep replica may run without a lease, measured from when its peer last vouched
-     * for it. This lets a node process restart after it has dropped out of the cluster. The period
-     * is several times as long as the process needs to start, join and reconnect to the peer. The
-     * value is the same on every server, so only clock drift requires a margin.
+     * How long a lockstep replica may run without a lease after its peer last vouched for it.
+     *
+     * <p>A node process restarts when it drops out of the cluster, and this period keeps the VM
+     * running meanwhile. Restarting, rejoining and reconnecting to the peer together take only a
+     * fraction of the period.
+     *
+     * <p>The period is the same on every server. A node that waits for it to end needs to add only
+     * a margin for clock drift.
      */
     public static final Duration NODE_RESTART_GRACE = Duration.ofSeconds(20);
 

@@ -1,9 +1,12 @@
 package dev.belay.model;
 
 /**
- * The permission for one server to run a VM. It is tied to the server's current {@link
- * Incarnation}, so it does not survive a reboot or fencing. Only the run right with the latest
- * committed {@link Epoch} is valid (safety.md 1).
+ * Identifies a replica, which is a VM's process on one server.
+ *
+ * <p>Committing an ID to the journal also gives that server permission to run the VM. Only the
+ * permission with the latest committed {@link Epoch} is valid, which prevents the VM from running
+ * twice (safety.md 1). The permission is tied to the server's current {@link Incarnation}, so it
+ * does not survive a reboot or fencing.
  */
 public record ReplicaId(VmName vm, Epoch epoch, ServerName server, Incarnation incarnation) {
     @Override

@@ -6,8 +6,9 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Keeps the released name of a renamed type or record component in stored data, messages and the
- * API. Kryo orders components by name, so a rename without this can silently swap two values.
+ * Preserves the original name of a renamed type or record component in stored data, messages and
+ * the API. Kryo orders components by name, so a rename without this annotation can silently swap
+ * two values.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.TYPE, ElementType.RECORD_COMPONENT})

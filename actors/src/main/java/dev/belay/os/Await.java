@@ -35,8 +35,9 @@ public final class Await {
     }
 
     /**
-     * Runs two steps concurrently and waits for both even if either fails, so that cleanup never
-     * races with a running step. If both fail, the foreground step's exception is thrown.
+     * Runs two steps concurrently and waits for both, even if one fails. The caller's cleanup
+     * therefore never races with a running step. If both steps fail, the foreground step's
+     * exception is thrown.
      */
     public static void runConcurrently(Step foreground, Step background) throws IOException {
         var backgroundResult = new CompletableFuture<Void>();

@@ -8,9 +8,9 @@ import java.lang.foreign.ValueLayout;
 import java.lang.invoke.MethodHandle;
 
 /**
- * Reads CLOCK_BOOTTIME, the clock on which server leases are measured. It is monotonic, keeps
+ * Reads CLOCK_BOOTTIME, the monotonic clock on which server leases are measured. This clock keeps
  * advancing while the machine is suspended, and has the same value in all processes. {@link
- * System#nanoTime} does not guarantee the last two properties.
+ * System#nanoTime} guarantees neither.
  */
 public final class BootClock {
     private static final int CLOCK_BOOTTIME = 7;

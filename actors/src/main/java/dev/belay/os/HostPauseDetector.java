@@ -8,14 +8,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Detects pauses of a server that is itself a VM. The server's host may pause it or restore it from
- * a memory snapshot. All kernel clocks stop during such a pause, including {@link BootClock}, so an
- * expired lease (the server's permission to run VMs) would still look valid. The real-time clock
- * (RTC) comes from the host and keeps running, which reveals the pause.
+ * Detects pauses of a server that is itself a VM. The host may pause such a server or restore it
+ * from a memory snapshot. The server measures its lease (its permission to run VMs) on {@link
+ * BootClock}. Like all kernel clocks, that clock stops during the pause, so an expired lease would
+ * still look valid. The real-time clock (RTC) reveals the pause, because the RTC comes from the
+ * host and keeps running.
  *
- * <p>The RTC has a resolution of one second and is occasionally adjusted. Pauses shorter than a
- * second or two therefore go undetected; the only protection against them is a longer {@code
- * belay.lease.margin}. False alarms are also possible, but interrupt the server's VMs only briefly.
+ * <p>The RTC counts only whole seconds, so pauses shorter than a second or two go undetected. The
+ * only protection against such pauses is a longer {@code belay.lease.margin}. An adjustment of the
+ * RTC can cause a false alarm, which interrupts the server's VMs only briefly.
  */
 public final class HostPauseDetector {
     private static final Logger LOG = LoggerFactory.getLogger(HostPauseDetector.class);
@@ -25,8 +26,8 @@ public final class HostPauseDetector {
     private static final Path CPU_INFO_PATH = Path.of("/proc/cpuinfo");
 
     /**
-     * An RTC reading, with a boot clock reading before and after it. Two boot clock readings are
-     * needed because the thread may be descheduled while it reads the RTC.
+     * An RTC reading between two boot clock readings. A single boot clock reading would not show
+     * when the RTC was read, because the thread may be descheduled at any point.
      */
     record ClockSample(long bootNanosBefore, long rtcSeconds, long bootNanosAfter) {
         /**

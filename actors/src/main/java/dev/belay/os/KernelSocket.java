@@ -70,7 +70,10 @@ public final class KernelSocket implements AutoCloseable {
                             ValueLayout.ADDRESS,
                             ValueLayout.JAVA_INT));
 
-    /** Thrown when no message arrives within the timeout set by {@link #setReceiveTimeout}. */
+    /**
+     * Thrown when a call fails with EAGAIN, typically because no message arrived within the timeout
+     * set by {@link #setReceiveTimeout}.
+     */
     public static final class ReceiveTimeoutException extends IOException {
         private ReceiveTimeoutException() {
             super("timed out waiting for the kernel");
@@ -160,7 +163,6 @@ public final class KernelSocket implements AutoCloseable {
         });
     }
 
-    /** Subscribes to a multicast group of the socket's netlink family. */
     public void joinNetlinkGroup(int group) throws IOException {
         setOption(
                 SOL_NETLINK,

@@ -19,9 +19,9 @@ import java.util.Optional;
 import java.util.function.BiFunction;
 
 /**
- * Hashes large files with the operating system's OpenSSL library. The JDK's own implementation uses
- * the CPU's SHA instructions only under the optimizing JIT compiler, which Belay turns off to save
- * memory.
+ * Hashes large files with the operating system's OpenSSL library, which is faster here than the
+ * JDK. The JDK uses the CPU's SHA instructions only under the optimizing JIT compiler, and Belay
+ * turns that compiler off to save memory.
  */
 @SuppressWarnings("restricted") // The launcher enables native access.
 public final class NativeDigest extends MessageDigest {

@@ -24,8 +24,8 @@ public final class PeriodicTask implements AutoCloseable {
 
     /**
      * Creates a task that runs every second.
-     *
-     * @param description a verb phrase that follows "cannot" in the failure message
+     * @param description what the task does, such as "send alerts". A failure is logged as "cannot
+     * send alerts".
      */
     public PeriodicTask(String threadName, String description, Work work) {
         this(threadName, description, DEFAULT_INTERVAL, () -> DEFAULT_INTERVAL, work);
@@ -71,8 +71,8 @@ public final class PeriodicTask implements AutoCloseable {
     }
 
     /**
-     * Runs the work once and catches failures, so that the next run can retry. For example, calls
-     * to Ratis (the Raft library) may throw during startup or shutdown.
+     * Catches failures so that the next run can retry. For example, calls to Ratis may throw during
+     * startup or shutdown.
      */
     private void runOnceAndLogFailure() throws InterruptedException {
         try {

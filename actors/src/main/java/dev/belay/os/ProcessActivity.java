@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.regex.Pattern;
 
-/** Detects from the kernel's counters whether a process is still working. */
+/** Uses the kernel's counters to detect whether a process is making progress. */
 final class ProcessActivity {
     private static final Pattern BYTE_COUNTER_PATTERN = Pattern.compile("[rw]char: (\\d+)");
 

@@ -14,7 +14,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
-/** A program that {@link Tool} has started. Its output is read on background threads. */
+/**
+ * A program that {@link Tool} has started. Background threads read its output.
+ *
+ * <p>By default, stdout and stderr are collected together as the program's <em>messages</em>. If
+ * the caller supplied an {@link OutputReader}, stdout goes to that reader, and the messages contain
+ * only stderr.
+ */
 public final class RunningTool {
     private static final long POLL_MILLIS = 100;
     private static final Duration EXIT_TIMEOUT = Duration.ofSeconds(2);
@@ -57,8 +63,9 @@ public final class RunningTool {
     }
 
     /**
-     * Waits for the end of the output and returns the output. On timeout, it returns the output so
-     * far. The timeout is needed because a child process may keep the pipe open.
+     * Waits until the program's message pipe is closed or the timeout expires, and returns the
+     * messages received so far. The timeout is needed because a child of the program may keep the
+     * pipe open.
      */
     public String awaitMessages(Duration timeout) {
         awaitMessagePipeClosed(timeout);
@@ -102,8 +109,8 @@ public final class RunningTool {
             }
             listener.onProgress(
                     new Tool.Progress(fraction, activity.bytesTransferred() - bytesAtLastUpdate));
-            // A failing program may truncate its output, which makes the reader fail too. Report
-            // the reader's error only if the program keeps running.
+            // Report the reader's error only if the program is still running. If the program has
+            // exited, its own failure may have truncated the output and caused that error.
             if (outputReadResult.isCompletedExceptionally()
                     && !process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
                 await(outputReadResult);

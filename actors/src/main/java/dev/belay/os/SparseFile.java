@@ -11,16 +11,17 @@ import java.nio.file.Path;
 import java.util.BitSet;
 
 /**
- * Finds and fills the holes in a sparse file. It uses system calls because Java has no API for
- * these operations.
+ * Finds the holes in a sparse file, and allocates space for them. This class uses system calls
+ * because Java has no API for these operations.
  */
 public final class SparseFile {
     private static final int O_CLOEXEC = 0x80000;
     private static final int SEEK_DATA = 3;
 
     /**
-     * The step is large because each SEEK_DATA call makes ZFS sync its pool if the file is being
-     * written.
+     * On ZFS, this many bytes after each SEEK_DATA result are assumed to hold data, so that fewer
+     * seeks are needed. While the file is being written, each seek makes ZFS sync its pool, which
+     * is slow.
      */
     private static final long ZFS_SEEK_STEP_BYTES = 1L << 30;
 
@@ -83,7 +84,6 @@ public final class SparseFile {
         return dataChunks(file, chunkBytes, () -> {});
     }
 
-    /** Returns the indexes of the chunks that contain data, running a callback after each seek. */
     public static BitSet dataChunks(Path file, long chunkBytes, Runnable afterSeek)
             throws IOException {
         return withOpenFile(

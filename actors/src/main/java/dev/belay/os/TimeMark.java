@@ -4,7 +4,9 @@ import java.time.Duration;
 
 /**
  * An immutable point on this process's monotonic clock: a deadline, or the start of a measurement.
- * That clock stops while the machine is suspended, so leases use {@link BootClock} instead.
+ *
+ * <p>The monotonic clock stops while the machine is suspended. Leases must count that time too, so
+ * they use {@link BootClock} instead.
  */
 public final class TimeMark {
     private final long nanos;

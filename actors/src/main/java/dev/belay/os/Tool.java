@@ -17,7 +17,8 @@ import java.util.Optional;
  */
 public final class Tool {
     /**
-     * This timeout is long because flushing a large page cache to slow storage looks like a stall.
+     * How long a program may show no activity. The timeout is long, because a program also shows no
+     * activity while it flushes a large page cache to slow storage.
      */
     public static final Duration STALL_TIMEOUT = Duration.ofMinutes(30);
 
@@ -30,7 +31,6 @@ public final class Tool {
         builder = new ProcessBuilder(List.copyOf(command)).redirectErrorStream(true);
     }
 
-    /** Receives progress updates from a running program. */
     public interface Listener {
         /**
          * Called several times per second on the caller's thread. Throwing an exception kills the

@@ -20,8 +20,8 @@ final class ToolMessages {
     enum OverflowPolicy {
         DISCARD,
         /**
-         * Closes the pipe, which makes the program fail. This suits callers that would mistake
-         * truncated output for complete output.
+         * Closes the pipe, which makes the program fail. Use this policy if truncated output could
+         * be mistaken for complete output.
          */
         CLOSE_PIPE
     }

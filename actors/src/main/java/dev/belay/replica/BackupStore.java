@@ -8,10 +8,8 @@ import java.util.concurrent.CompletionStage;
 /** The backups that this server can access. Failures carry a user-facing message. */
 public interface BackupStore {
     /**
-     * Lists the newest backups of a VM in the target directories.
-     *
-     * @param spaceSeparatedVmIds the VM's IDs, separated by spaces. A VM has several IDs if it was deleted and
-     *     recreated
+     * Lists the newest backups of a VM in the target directories. A VM has several IDs if it was
+     * deleted and recreated.
      */
     CompletionStage<List<ListedBackup>> list(VmName vm, String spaceSeparatedVmIds, List<String> targetDirectories);
 

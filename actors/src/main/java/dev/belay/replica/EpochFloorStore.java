@@ -11,14 +11,13 @@ import java.nio.file.Path;
 
 /**
  * Stores each VM's epoch floor: the highest epoch (instance number) that this server has started or
- * rejected. This server must never again start an instance at or below the floor, even after the
- * node process restarts (safety.md 19). Each floor is kept in a file named after the VM.
+ * rejected. This server must never again start an instance at or below that epoch, even after the
+ * node process restarts (safety.md 19). Each epoch floor is kept in a file named after the VM.
  */
 public record EpochFloorStore(Path directory) {
 
     /**
-     * Returns the VM's floor, or {@link Epoch#NONE} if it has no file.
-     *
+     * Returns the VM's epoch floor, or {@link Epoch#NONE} if it has no file.
      * @throws UncheckedIOException if the file is unreadable, in which case the VM must not start
      */
     public Epoch read(VmName vm) {
@@ -41,7 +40,7 @@ public record EpochFloorStore(Path directory) {
                 e);
     }
 
-    /** Stores the floor durably before returning. */
+    /** Stores the epoch floor durably before returning. */
     public void write(VmName vm, Epoch epochFloor) {
         var path = directory.resolve(vm.value());
         try {

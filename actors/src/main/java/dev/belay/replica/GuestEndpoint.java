@@ -1,6 +1,6 @@
 package dev.belay.replica;
 
-/** The ways to access a guest without using its network. */
+/** The kinds of channel that can be opened to a guest without using its network. */
 public enum GuestEndpoint {
     /** The display, keyboard and mouse, over the VNC protocol. */
     SCREEN("screen"),
@@ -10,7 +10,7 @@ public enum GuestEndpoint {
     PICTURE("screen"),
     /**
      * Freezes the guest's file systems so that they are consistent on disk. They are thawed when
-     * the channel is closed, or after a few seconds at most. The channel carries no data.
+     * the channel is closed or a timeout of a few seconds expires. The channel carries no data.
      */
     FILES("guest agent"),
     /** The guest's current IP addresses as a JSON list. The channel is read-only. */

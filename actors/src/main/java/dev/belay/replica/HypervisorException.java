@@ -1,16 +1,11 @@
 package dev.belay.replica;
 
-/** Thrown when a hypervisor operation fails. The message includes a remedy. */
+/** Thrown when a hypervisor operation fails. The message is written for the operator. */
 public final class HypervisorException extends RuntimeException {
     private final boolean retryableElsewhere;
     private final boolean neverRan;
     private final boolean rolledBack;
 
-    /**
-     * Creates an exception.
-     *
-     * @param retryableElsewhere whether the operation might succeed on another server
-     */
     public HypervisorException(String message, boolean retryableElsewhere) {
         super(message);
         this.retryableElsewhere = retryableElsewhere;
@@ -26,9 +21,9 @@ public final class HypervisorException extends RuntimeException {
     }
 
     /**
-     * Returns an equivalent exception that also states that the guest's CPUs never ran, and never
-     * will as a result of this start attempt. The disks are then unchanged, so the VM may start
-     * from a disk copy on another server. Callers must use this method only if they are certain.
+     * Returns a copy of this exception that also reports that the guest never ran. The disks are
+     * then unchanged, so the VM may still start from their other up-to-date copies. The caller must
+     * be certain that the failed start has not run the guest and never will.
      */
     public HypervisorException withGuestNeverRan() {
         return new HypervisorException(this, true, rolledBack);
@@ -40,14 +35,15 @@ public final class HypervisorException extends RuntimeException {
     }
 
     /**
-     * Returns an equivalent exception that also states that the rollback failed: after a failed
-     * sync to a second server, the primary could not return to standalone operation. The guest may
-     * stay paused until {@link PairOperations#goSolo} is called.
+     * Returns a copy of this exception that also reports a failed rollback. This means that a sync
+     * to a second server failed, and the primary could not return to running alone. The guest might
+     * stay paused until {@link PairOperations#goSolo} tries again.
      */
     public HypervisorException withRollbackFailed() {
         return new HypervisorException(this, neverRan, false);
     }
 
+    /** Returns true if the failed operation was undone, or if there was nothing to undo. */
     public boolean isRolledBack() {
         return rolledBack;
     }

@@ -41,8 +41,8 @@ public interface ImageStore {
             throws IOException;
 
     /**
-     * Returns a user-facing description of each image's problem on this server, keyed by {@link
-     * ClusterImage#reference}. The description is empty for a complete image. This method is
+     * Maps each image's {@link ClusterImage#reference} to a user-facing description of what is
+     * wrong with its local copy, or to an empty string if the copy is complete. This method is
      * thread-safe and does not block.
      */
     Map<String, String> problems();

@@ -98,7 +98,7 @@ public final class LoadHistory {
         }
     }
 
-    /** The server's own series has an empty key. */
+    /** The key {@code Optional.empty()} stands for the server itself. */
     private final Map<Optional<VmName>, Series> seriesByVm = new HashMap<>();
 
     private Optional<Reading> lastReading = Optional.empty();
@@ -143,7 +143,7 @@ public final class LoadHistory {
             Counters newCounters,
             double elapsedSeconds,
             Reading reading) {
-        // A counter can decrease when a device is removed.
+        // Clamp the rate at zero, because a counter can decrease when a device is removed.
         ToLongFunction<ToLongFunction<Counters>> rate =
                 counter ->
                         Math.max(

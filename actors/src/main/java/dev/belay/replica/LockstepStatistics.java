@@ -5,20 +5,15 @@ import dev.belay.model.WireName;
 import java.util.Optional;
 
 /**
- * The overhead of running a VM in lockstep on two servers, as measured on the primary server. At
- * each checkpoint, the guest pauses while its state is copied to the secondary. Totals are counted
- * from the time when the primary's node process began to monitor the VM.
+ * The overhead of running a VM in lockstep, as measured on the primary server. At each checkpoint,
+ * the guest pauses while its state is copied to the secondary.
  *
- * @param checkpoints the total number of checkpoints
+ * <p>Totals count from when the primary's node process began to monitor the VM. The rate, the
+ * typical and longest pause, and the checkpoint size describe recent checkpoints.
  * @param divergedCheckpoints the number of checkpoints that were triggered early because the output
- *     of primary and secondary differed
+ * of primary and secondary differed
  * @param sentBytes the total checkpoint data sent to the secondary, or empty if unknown
- * @param checkpointsPerSecond the recent checkpoint rate
- * @param typicalPauseMillis the typical recent pause
- * @param longestPauseMillis the longest recent pause
- * @param bytesPerCheckpoint the size of recent checkpoints
- * @param checkpointIntervalMillis the current interval between periodic checkpoints
- * @param budgetMillis the upper limit for that interval
+ * @param budgetMillis the VM's latency budget, which normally limits the checkpoint interval
  */
 public record LockstepStatistics(
         VmName vm,

@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
  * Exchanges heartbeats within each pair. A pair consists of a VM's replica (process) on this server
- * and its peer on another server; a {@link ReplicaId} identifies each replica. If the peer's
+ * and its peer on another server; a {@link ReplicaId} identifies each replica. If a lockstep peer's
  * heartbeats stop, the local replica blocks its network output and requests permission to continue
  * alone. The first such request that is committed to the journal wins. This actor never waits for
  * disk I/O.
@@ -38,6 +38,7 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
  *  connected &lt;-- Heartbeat(receiving=true) ----
  *            --- Heartbeat(receiving=true) ---&gt; connected
  * </pre>
+ *
  */
 public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Message> {
     /**
@@ -49,23 +50,23 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     private static final int HEARTBEATS_PER_TIMEOUT = 6;
 
     /**
-     * Vouch requests are more frequent than lease renewals. They are not sent on every tick,
-     * because each reply updates the deadlines in the VM's watchdogs and in the kernel's packet
-     * filter.
+     * A replica asks its peer to extend its run deadline only every few ticks, because each
+     * extension must update the VM's watchdogs and the kernel's packet filter. Extensions are still
+     * more frequent than lease renewals.
      */
     private static final int TICKS_PER_EXTENSION_REQUEST = HEARTBEATS_PER_TIMEOUT;
 
     /**
      * The first heartbeat gets a longer timeout, because nodes can take several seconds to
-     * reconnect after an outage. This is acceptable because QEMU's own connections detect most
-     * failures in the meantime, and lockstep is not yet committed to the journal.
+     * reconnect after an outage. Meanwhile, QEMU detects most failures through its own connections.
+     * Also, the journal does not record a new pair as being in lockstep until its heartbeats
+     * arrive.
      */
     private static final int INITIAL_TIMEOUT_FACTOR = 15;
 
     /**
-     * If a replica reaches neither its peer nor the quorum, it waits for this many heartbeat
-     * timeouts before it requests to continue alone. A healthy peer has usually made its own
-     * request by then.
+     * If a replica reaches neither its peer nor the quorum, it delays its request to continue alone
+     * by this many heartbeat timeouts. A healthy peer has usually made its own request by then.
      */
     private static final int QUORUM_WAIT_FACTOR = 5;
 
@@ -76,11 +77,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Starts exchanging heartbeats for a pair.
-     *
-     * @param useInitialTimeout whether the first heartbeat gets the longer initial timeout. It is true
-     *     right after a sync. It is also true after a planned node restart, because the peer's node
-     *     may be restarting too. It is false after an unplanned restart, because the replica may
-     *     already have lost its peer
+     * @param useInitialTimeout whether the first heartbeat gets the longer initial timeout. Pass
+     * true right after a sync. Also pass true after a planned restart of this node, because the
+     * peer's node may be restarting too. Pass false after an unplanned restart, because the replica
+     * may already have lost its peer.
      */
     public record StartMonitoring(ActivePair members, boolean useInitialTimeout) implements Message {}
 
@@ -107,10 +107,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
     public record PeerRestarting(ReplicaId from, ReplicaId to) implements RemoteMessage {}
 
     /**
-     * Asks the replica {@code to} to vouch for the replica {@code from}.
-     *
+     * Asks the replica {@code to} to vouch for the replica {@code from}, which extends the deadline
+     * until which {@code from} may run.
      * @param requestedAtNanos the send time on the sender's clock. If the request is granted, the
-     *     sender's replica may run for one lease duration after this time
+     * new deadline is one lease duration after this time
      */
     public record DeadlineExtensionRequest(ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements RemoteMessage {}
@@ -155,9 +155,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         }
 
         /**
-         * Returns the timeout that currently applies. The secondary waits one heartbeat interval
-         * longer, so the primary wins if both are alive. That outcome is preferable because the
-         * secondary's disks then need only an incremental resync.
+         * Returns the timeout that currently applies. The secondary's timeout is one heartbeat
+         * interval longer than the primary's. If the link between them fails, the primary therefore
+         * usually times out first and wins the right to continue alone. That outcome is preferable,
+         * because the secondary's disks then need only an incremental resync.
          */
         Duration effectiveTimeout(Duration timeout) {
             if (useInitialTimeout && !receiving) {
@@ -343,6 +344,10 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
         return this;
     }
 
+    /**
+     * Returns whether the replica was started during this server's current admission to the
+     * cluster.
+     */
     private boolean isCurrentIncarnation(ReplicaId replicaId) {
         return leaseRenewer.heldIncarnation().equals(replicaId.incarnation());
     }
@@ -424,9 +429,11 @@ public final class PairHeartbeats extends AbstractBehavior<PairHeartbeats.Messag
 
     /**
      * Delays the report of a lost peer until the quorum responds or a timeout elapses. The report
-     * acts as the request to continue alone. Without the delay, a server that can send but not
-     * receive would report first and win. The healthy replica would then be killed, and the VM
-     * would have to restart (safety.md 7).
+     * is this replica's request to continue alone.
+     *
+     * <p>The delay holds back a server that can send but not receive. Such a server is the first to
+     * miss heartbeats, so it would otherwise report first and win. The replica on the healthy
+     * server would then be killed, and the VM would have to restart (safety.md 7).
      */
     private void reportAfterQuorumCheck(ReplicaEvent.PeerLost event) {
         getContext()

@@ -13,8 +13,8 @@ public sealed interface PairRole {
     record Primary(ReplicaId secondary) implements PairRole {}
 
     /**
-     * The replica runs the guest on remote disks. The lender is the replica on another server that
-     * exports those disks.
+     * The replica runs the guest on remote disks. The disk lender is the replica on another server
+     * that exports those disks.
      */
     record DiskBorrower(ReplicaId diskLender) implements PairRole {}
 

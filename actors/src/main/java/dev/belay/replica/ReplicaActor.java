@@ -29,10 +29,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Manages a VM's replica (its process on this server) by feeding inputs to {@link
- * ReplicaStateMachine} and executing the resulting commands. The only persistent state is the epoch
- * floor: the highest instance number that has been used on this server. It prevents old instances
- * from starting again. All other state is rebuilt from the running processes. This actor performs
- * disk I/O and therefore runs on a blocking dispatcher.
+ * ReplicaStateMachine} and executing the resulting commands. This actor performs disk I/O and
+ * therefore runs on a blocking dispatcher.
+ *
+ * <p>Each new replica of a VM gets a higher epoch. The only persistent state is the epoch floor,
+ * the highest epoch that the VM has used on this server. The floor prevents outdated replicas from
+ * starting again. All other state is rebuilt from the running processes.
  */
 public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     private final Replicas replicas;
@@ -45,11 +47,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
 
     /**
      * Creates the actor's behavior.
-     *
-     * @param hasValidLease reports whether the server currently has permission to run VMs; must be
-     *     thread-safe
-     * @param sendToVmEntity sends an input to the VM's entity, which is the cluster-wide actor that
-     *     manages the VM
+     * @param hasValidLease must be thread-safe
+     * @param sendToVmEntity sends an input to the VM's entity, the cluster-wide actor that manages
+     * the VM
      */
     public static Behavior<ReplicaInput> create(
             VmName vm,
@@ -115,8 +115,8 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     /**
-     * Builds the state machine's context. The hypervisor is inspected only if the input is a query,
-     * because the check for guest problems may read a file.
+     * Builds the state machine's context. Checking for guest problems may read a file, so this
+     * method queries the hypervisor only if the input asks for the replica's status.
      */
     private ReplicaContext buildReplicaContext(ReplicaInput input) {
         var replicaId = input.replicaId();
@@ -223,9 +223,9 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
     }
 
     /**
-     * Reports that the secondary is in sync, once the hypervisor confirms this and heartbeats flow
-     * in both directions. With an earlier report, the first heartbeat could time out and split the
-     * new pair. Nothing is reported if the sync never completes.
+     * Reports that the secondary is in sync, once the hypervisor confirms the sync and heartbeats
+     * flow in both directions. If the report did not wait for heartbeats, a late first heartbeat
+     * could split the new pair. Nothing is reported if the sync never completes.
      */
     private void awaitSync(ReplicaId replicaId, ReplicaId primary) {
         var self = getContext().getSelf();
@@ -262,6 +262,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                                 replicaId, secondary, timings));
     }
 
+    /** Splits the pair, so that this replica continues without its peer, the {@code loser}. */
     private void goSolo(ReplicaId replicaId, ReplicaId loser) {
         getContext()
                 .pipeToSelf(
@@ -278,6 +279,7 @@ public final class ReplicaActor extends AbstractBehavior<ReplicaInput> {
                                         : new ReplicaInput.WentSolo(replicaId, loser, timings));
     }
 
+    /** Switches the VM to the mirror's copy of its disks. */
     private void borrowDisks(ReplicaId replicaId, ReplicaId mirror) {
         getContext()
                 .pipeToSelf(

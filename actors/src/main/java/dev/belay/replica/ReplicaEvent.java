@@ -24,13 +24,14 @@ public sealed interface ReplicaEvent {
     record DiskFailed(ReplicaId replicaId, String disk, String reason) implements ReplicaEvent {}
 
     /**
-     * The VM's disks on this server are not responding. Their copies on the mirror server may still
-     * work.
+     * The VM's disks on this server are not responding. Their copies on the mirror server may be
+     * unaffected.
      */
     record DiskUnresponsive(ReplicaId replicaId, String reason) implements ReplicaEvent {}
 
     /**
-     * The peer replica has terminated or is unresponsive. This replica's network output is blocked.
+     * The peer replica has terminated or is unresponsive. In lockstep, this replica's network
+     * output is now blocked.
      */
     record PeerLost(ReplicaId replicaId, ReplicaId peer, String reason) implements ReplicaEvent {}
 

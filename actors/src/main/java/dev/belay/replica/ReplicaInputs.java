@@ -21,9 +21,9 @@ public final class ReplicaInputs {
     }
 
     /**
-     * Converts the role of a replica that was discovered after a node restart. A primary is treated
-     * as still syncing to its secondary. That makes the state machine query the hypervisor for the
-     * outcome of the sync.
+     * Converts the role of a replica that was discovered after a node restart. A primary gets the
+     * role {@code Syncing}, so that the state machine asks the hypervisor whether the secondary is
+     * in sync.
      */
     private static ReplicaState.PairRole toStateMachineRole(PairRole pairRole) {
         return switch (pairRole) {

@@ -15,13 +15,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
 /**
- * Starts and stops the replicas (VM processes) on this server. Replicas may run only while the
- * server has a lease from the cluster; a watchdog process pauses or kills each replica when the
- * lease expires. A {@link ReplicaId} identifies a replica by its VM, its epoch (instance number),
- * its server and the server's incarnation (generation number).
+ * Starts and stops the replicas (VM processes) on this server. A watchdog process pauses or kills
+ * each replica when the server's lease from the cluster expires, unless a lockstep peer vouches for
+ * the replica (safety.md 14). A {@link ReplicaId} identifies a replica by its VM, its epoch
+ * (instance number), its server and the server's incarnation (generation number).
  *
- * <p>All methods are idempotent per VM and epoch, do not block, and fail with {@link
- * HypervisorException}. Replicas outlive the node process, and {@link #reattach} finds them again.
+ * <p>All methods are idempotent per VM and epoch, do not block unless stated otherwise, and fail
+ * with {@link HypervisorException}. Replicas outlive the node process, and {@link #reattach} finds
+ * them again.
  */
 public interface Replicas {
     /**
@@ -46,7 +47,7 @@ public interface Replicas {
     CompletionStage<Optional<String>> stop(VmName vm, Epoch maxEpoch, StopMode mode);
 
     /**
-     * Finds the replicas that an earlier node process left running, including any that have since
+     * Finds the replicas that an earlier node process started, including any that have since
      * exited.
      */
     CompletionStage<List<ReplicaStatus>> reattach();
@@ -55,30 +56,31 @@ public interface Replicas {
     CompletionStage<Void> killAll();
 
     /**
-     * Moves all local mirrored disks aside so that no VM uses them automatically. This is needed if
-     * the disks come from an earlier cluster, because the current journal does not record which
-     * copy is the newest.
+     * Moves all local mirrored disks aside so that no VM uses them automatically. Call this method
+     * if the disks come from an earlier cluster. The current journal has no record of which server
+     * holds the newest copy of such a disk.
      */
     CompletionStage<Void> archivePreviousClusterDisks();
 
     /**
-     * Marks all local mirrored disks as outdated because this machine was rolled back to an earlier
-     * state. No VM starts from them until they have been resynced from a newer copy.
+     * Marks all local mirrored disks as outdated. No VM starts from them until they have been
+     * resynced from a newer copy. Call this method if this machine was rolled back to an earlier
+     * state.
      */
     CompletionStage<Void> invalidateDisks();
 
     /**
-     * Marks the local disk copies as still usable after the next boot, so that they need only an
-     * incremental resync. This method is called during machine shutdown, after all replicas have
-     * stopped.
+     * Flushes the local disk copies and records that they are intact, so that they need only an
+     * incremental resync after the next boot. This method is called during machine shutdown, after
+     * all replicas have stopped.
      */
     CompletionStage<Void> flushDiskCopies();
 
     List<ReplicaStatus> runningReplicas();
 
     /**
-     * Returns a user-facing description of an externally visible problem with a running guest, such
-     * as a reboot loop. This method may read a file.
+     * Returns a user-facing description of a running guest's problem, such as a reboot loop. This
+     * method may read a file.
      */
     Optional<String> guestProblem(ReplicaId replica);
 
@@ -97,10 +99,12 @@ public interface Replicas {
     void extendDeadline(Incarnation incarnation, long deadline);
 
     /**
-     * Pauses all guests and blocks their network output until the next call to {@link
-     * #extendDeadline}. Call this method when earlier lease grants can no longer be trusted. A
-     * guest with a shared disk keeps running with its output blocked, because its watchdog would
-     * kill it instead of pausing it. This method is thread-safe.
+     * Pauses the guests and blocks their network output until the next call to {@link
+     * #extendDeadline}. For a guest with a shared disk, this method only blocks the output. The
+     * watchdog of such a guest would kill it rather than pause it.
+     *
+     * <p>Call this method when earlier lease grants can no longer be trusted. This method is
+     * thread-safe.
      */
     void pauseAll();
 
@@ -121,7 +125,8 @@ public interface Replicas {
     boolean isJobRunning(DiskJob job);
 
     /**
-     * Aborts a pending {@link #start} if it is copying or merging a disk, or is queued to do so.
+     * Aborts a pending {@link #start} that is copying or merging a disk, or is waiting in the queue
+     * for such work.
      */
     void cancelDiskCopy(ReplicaId replicaId);
 }

@@ -58,8 +58,8 @@ public interface ServerInspector {
     CompletionStage<Optional<ConsoleLog>> consoleLog(VmName vm);
 
     /**
-     * Opens an endpoint of a guest on this server. This server must not be the VM's secondary
-     * (standby). A failure carries a user-facing message.
+     * Opens a guest endpoint, such as the serial console. Endpoints are not available on the VM's
+     * secondary server. A failure carries a user-facing message.
      */
     CompletionStage<DataChannel> openGuestEndpoint(VmName vm, GuestEndpoint endpoint);
 
@@ -83,7 +83,7 @@ public interface ServerInspector {
     Optional<Duration> clockLag(VmName vm);
 
     /**
-     * Returns the estimated time left for each outgoing {@link PairOperations#sync}, where known.
+     * Returns the estimated time left for each VM that is syncing to another server, where known.
      * This method is thread-safe and does not block.
      */
     Map<VmName, Duration> remainingSyncTimes();
@@ -101,9 +101,9 @@ public interface ServerInspector {
     List<Concern> concerns(ServerName self);
 
     /**
-     * Compares a running VM's disk copies on two servers. Call this method first on the mirror or
-     * secondary server, where it only prepares the comparison and returns an empty channel. Then
-     * call it on the primary server, where the channel reports progress and the result.
+     * Compares a running VM's disk copies on two servers. Call this method on the mirror or
+     * secondary server first. That call only prepares the comparison and returns an empty channel.
+     * Then call the method on the primary server, whose channel reports progress and the result.
      */
     CompletionStage<DataChannel> verifyDiskCopies(ReplicaId replica, boolean repair);
 

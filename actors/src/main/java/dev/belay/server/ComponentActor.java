@@ -17,8 +17,9 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * Polls a {@link Sensor} and reports the state of its components, initially and on every change.
- * The sensor runs on a dedicated thread because it may block for as long as a component hangs.
+ * Polls a {@link Sensor} that monitors server components, such as disks or uplinks. The actor
+ * reports their state initially and on every change. The sensor runs on a dedicated thread, because
+ * it may block for as long as a component hangs.
  */
 final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     sealed interface Message {}
@@ -101,8 +102,8 @@ final class ComponentActor extends AbstractBehavior<ComponentActor.Message> {
     }
 
     /**
-     * Counts a failed poll as one missing reading. Only a hanging poll accumulates missing
-     * readings.
+     * Treats an exception as a single missed poll, even if earlier polls also threw. Missed polls
+     * add up only while a poll hangs.
      */
     private Behavior<Message> onPollFailed(Throwable cause) {
         pollInProgress = false;

@@ -12,13 +12,12 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * Isolates this server from the other nodes for a failover drill, and ensures that only one server
- * is isolated at a time. The node that starts a drill first reserves the target server, and then
- * checks that no other server is reserved. If two nodes start drills concurrently, at least one of
- * them therefore detects the conflict.
+ * Isolates this server from the other nodes for a drill, which is a deliberate test of failover.
+ * The cluster then reacts as it would to any unresponsive server.
  *
- * <p>Isolation is the only special step in a drill. The cluster then reacts as it would to any
- * unresponsive server.
+ * <p>Only one server may be isolated at a time. The node that starts a drill first reserves the
+ * target server, and then checks that no other server is reserved. If two nodes start drills
+ * concurrently, the node that checks last finds the other node's reservation.
  */
 public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     /**
@@ -27,13 +26,13 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
      */
     public static final String ACTOR_NAME = "drills";
 
-    /** The isolation lasts several times as long as a failover and the subsequent guest boot. */
+    /** Leaves ample time for the VMs to fail over and boot. */
     public static final Duration ISOLATION_DURATION = Duration.ofSeconds(60);
 
-    /** A reservation expires unless the isolation starts within this time. */
+    /** A reservation expires if the isolation does not start within this time. */
     private static final Duration RESERVATION_TIMEOUT = Duration.ofSeconds(10);
 
-    /** By this time, the kernel's own timer has ended the isolation. */
+    /** By this time, the packet filter rules that isolate the server have expired in the kernel. */
     private static final Duration CLEANUP_DELAY = ISOLATION_DURATION.plusSeconds(1);
 
     public sealed interface Message {}
@@ -48,8 +47,7 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
     public record Isolate() implements Message {}
 
     /**
-     * This server's reply to a drill request.
-     *
+     * The reply to a drill request.
      * @param refusal the reason for refusing, or empty if the drill may proceed
      */
     public record DrillReply(Optional<String> refusal) {}
@@ -79,7 +77,8 @@ public final class DrillActor extends AbstractBehavior<DrillActor.Message> {
         context.setLoggerName(DrillActor.class);
         this.timers = timers;
         this.isolation = isolation;
-        // An earlier node process may have exited during a drill.
+        // An earlier node process may have exited during a drill and left packet filter rules
+        // behind.
         scheduleCleanup();
     }
 

@@ -26,9 +26,9 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
 /**
- * Periodically checks whether this server could start the VMs that might fail over to it. The actor
- * checks one VM at a time and reports any missing prerequisites. New and changed VMs are checked
- * immediately.
+ * Periodically checks whether this server could start each candidate. A candidate is a VM that
+ * might fail over to this server. The actor checks one VM at a time and reports any missing
+ * prerequisites. New and changed VMs are checked without waiting for the recheck interval.
  */
 final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     sealed interface Message {}
@@ -44,7 +44,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     /** Without a timeout, a check could block forever on unavailable storage. */
     private static final Duration CHECK_TIMEOUT = Duration.ofSeconds(20);
 
-    /** Summaries are truncated because the journal stores them. */
+    /** The summary of a VM's problems is limited in length, because the journal stores it. */
     private static final int MAX_SUMMARY_LENGTH = 600;
 
     private record CheckResult(Candidate candidate, String problemSummary, long checkedAtNanos) {}
@@ -59,7 +59,7 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
     /** The VMs still to check in this round, least recently checked first. */
     private final Deque<Candidate> dueCandidates = new ArrayDeque<>();
 
-    /** The latest check of each VM. A check that has timed out may still be blocked. */
+    /** Includes checks that have timed out but are still blocked. */
     private final Map<VmName, CompletableFuture<List<String>>> pendingChecks = new HashMap<>();
 
     private List<Candidate> lastCandidates = List.of();
@@ -119,7 +119,6 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
                 .build();
     }
 
-    /** Starts a round of checks, unless a round is in progress or none is due. */
     private Behavior<Message> startRoundIfDue() {
         if (checkInProgress) {
             return this;
@@ -193,7 +192,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
         }
         var previous = pendingChecks.get(name);
         if (previous != null && !previous.isDone()) {
-            // A second check would hang too, and tie up another thread.
+            // The previous check of this VM is still blocked. A second check would block too, and
+            // tie up another thread.
             getContext().getSelf().tell(new CheckCompleted(candidate, timeoutProblems()));
             return;
         }
@@ -214,6 +214,10 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
                         .formatted(checkTimeout.toSeconds()));
     }
 
+    /**
+     * Reports the problems if they have changed or a periodic report is due. A VM that was adopted
+     * from libvirt is listed even if it has no problems.
+     */
     private void reportIfNeeded() {
         var problemsByVm = new HashMap<VmName, String>();
         results.forEach((name, result) -> {
@@ -222,8 +226,8 @@ final class FailoverCheck extends AbstractBehavior<FailoverCheck.Message> {
             }
         });
         long now = System.nanoTime();
-        // The first report waits for a full round. A partial report would clear problems that the
-        // previous node process reported.
+        // The first report waits for a full round, unless a periodic report is due. A partial
+        // report clears problems that were reported before this node restarted.
         boolean changed =
                 lastReport
                         .map(previous -> !previous.equals(problemsByVm))

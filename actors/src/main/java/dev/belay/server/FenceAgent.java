@@ -16,7 +16,6 @@ public interface FenceAgent {
      */
     record Result(boolean poweredOff, String detail) {}
 
-    /** Returns whether an agent is configured for the server. */
     boolean isConfiguredFor(ServerName server);
 
     /**

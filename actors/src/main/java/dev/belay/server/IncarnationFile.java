@@ -12,11 +12,9 @@ import java.util.Optional;
 
 /**
  * Stores this server's latest incarnation (generation number). The file also records the boot in
- * which the incarnation was assigned, and whether the incarnation has ended. It is a single line
- * that is written atomically.
- *
- * @param leaseTerms the timing settings for the server's lease (its permission to run VMs), which
- *     are stored with each entry
+ * which the incarnation was assigned, and whether all of the incarnation's VMs have been killed.
+ * The file is a single line that is written atomically.
+ * @param leaseTerms the timing settings for the server's lease, which are stored with each entry
  */
 public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     private static final String CLEANED_UP_TOKEN = "clean";
@@ -24,9 +22,8 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
 
     /**
      * A stored incarnation.
-     *
-     * @param cleanedUp whether all VMs of the incarnation have been killed. If so, the cluster may
-     *     already have been notified, and the incarnation must never be used again
+     * @param cleanedUp whether all VMs of the incarnation have been killed. Such an incarnation
+     * must never be used again, because the cleanup may already have been reported to the cluster.
      */
     public record Entry(String bootId, Incarnation incarnation, boolean cleanedUp) {
         /**
@@ -40,8 +37,8 @@ public record IncarnationFile(Path path, LeaseTerms leaseTerms) {
     }
 
     /**
-     * Returns the stored entry, or empty if the file is missing or unreadable. In that case the
-     * server joins without a previous incarnation.
+     * Returns the stored entry, or empty if the file is missing or unreadable. Without an entry,
+     * the server joins as if it had no previous incarnation.
      */
     public Optional<Entry> read() {
         try {

@@ -11,6 +11,10 @@ import dev.belay.replica.PairHeartbeats;
 public final class LegacyPairMessages {
     private LegacyPairMessages() {}
 
+    /**
+     * A heartbeat.
+     * @param receiving whether the sender is receiving the recipient's heartbeats
+     */
     public record LegacyHeartbeat(ReplicaId from, ReplicaId to, @WireName("hears") boolean receiving)
             implements ServerNode.HeartbeatEnvelope {
         @Override
@@ -27,6 +31,7 @@ public final class LegacyPairMessages {
         }
     }
 
+    /** Asks the other replica of a lockstep pair for permission to keep running. */
     public record LegacyDeadlineExtensionRequest(
             ReplicaId from, ReplicaId to, @WireName("asked") long requestedAtNanos)
             implements ServerNode.HeartbeatEnvelope {

@@ -18,11 +18,8 @@ import org.apache.pekko.stream.javadsl.StreamRefs;
 import org.apache.pekko.util.ByteString;
 
 /**
- * Wraps a {@link DataChannel} in Pekko streams so that another node can use it. A slow reader
- * applies backpressure to the channel, so memory use is bounded.
- *
- * @param fromGuest the guest's output
- * @param toGuest accepts the user's input
+ * Wraps a {@link DataChannel}, such as a guest's console, in Pekko streams so that another node can
+ * use it. A slow reader applies backpressure to the channel, so memory use is bounded.
  */
 public record RemoteStreams(
         Source<ByteString, NotUsed> fromGuest, Sink<ByteString, NotUsed> toGuest) {
@@ -31,8 +28,8 @@ public record RemoteStreams(
             task -> Thread.ofVirtual().name("guest-line").start(task);
 
     /**
-     * Exposes the channel as stream refs. The channel is closed unless the requester subscribes
-     * soon.
+     * Exposes the channel as stream refs. If the requester does not subscribe soon, the channel is
+     * closed.
      */
     static ServerQueryHandler.ChannelOpened publish(DataChannel channel, ActorSystem<?> system) {
         var resolver = StreamRefResolver.get(system);
@@ -53,8 +50,8 @@ public record RemoteStreams(
     }
 
     /**
-     * Returns the output for a consumer that sends no input. Canceling the source closes the
-     * channel.
+     * Returns the channel's output. Use this if nothing will be written to the channel. Canceling
+     * the source closes the channel.
      */
     public Source<ByteString, NotUsed> readOnlySource() {
         return Source.<ByteString>maybe()

@@ -33,10 +33,10 @@ import org.apache.pekko.persistence.typed.javadsl.Effect;
 /**
  * The event-sourced actor that runs {@link ServerStateMachine} for one server. It admits the server
  * to the cluster under a new incarnation (generation number). If the server stops responding, the
- * entity marks it as suspect, waits for its lease (permission to run VMs) to expire, and fences it.
+ * entity marks it as suspect, waits for its lease to expire, and fences it.
  *
- * <p>The entity normally runs on a node other than that server. After a restart or relocation, it
- * starts every wait again from the beginning (safety.md 13).
+ * <p>The entity normally runs on a node other than that server. When the entity is restarted or
+ * relocated, it starts every wait again from the beginning (safety.md 13).
  */
 public final class ServerEntity
         extends StateMachineEntity<
@@ -69,7 +69,8 @@ public final class ServerEntity
 
     /**
      * Triggers processing of the batched VM requests. The entity sends this message to itself, so
-     * all requests that are already in the mailbox are persisted in one write.
+     * it arrives after the requests that are already in the mailbox. All those requests are then
+     * persisted in one write.
      */
     private record ProcessBatch() implements Message {}
 
@@ -89,7 +90,6 @@ public final class ServerEntity
     record LeaseWaitElapsed(ServerAction.AwaitLeaseExpiry action, String detail, int recheckCount)
             implements Message {}
 
-    /** The cluster's reply to the lease terms proposed in a join request. */
     record LeaseTermsReceived(Join join, LeaseTerms clusterTerms) implements Message {}
 
     /**
@@ -102,8 +102,8 @@ public final class ServerEntity
             Incarnation incarnation, CompletableFuture<FenceAgent.Result> result) {}
 
     /**
-     * An older report is stale, because the failure detector reports a lost server several times
-     * per second.
+     * The failure detector repeats a loss report several times per second, so a report older than
+     * this is stale.
      */
     private static final long MAX_LOSS_REPORT_AGE_NANOS = Duration.ofMillis(500).toNanos();
 
@@ -223,7 +223,8 @@ public final class ServerEntity
             }
             case DeliverInput(ServerInput.VmRequest vmRequest) -> {
                 long now = System.nanoTime();
-                // One ProcessBatch covers all queued requests. It is resent in case it was lost.
+                // One ProcessBatch message covers all queued requests. Resend it after an interval,
+                // in case it was lost.
                 if (batchedRequests.isEmpty() || now - batchScheduledAtNanos > BATCH_RESEND_INTERVAL_NANOS) {
                     batchScheduledAtNanos = now;
                     context.getSelf().tell(new ProcessBatch());
@@ -260,8 +261,8 @@ public final class ServerEntity
     }
 
     /**
-     * Briefly defers the decision if the failure detector's last report is stale. That happens
-     * after this node has stalled, because the timer then fires before fresh reports arrive.
+     * Briefly defers the decision if the failure detector's last report is stale. After this node
+     * has stalled, the lease timer can fire before any fresh report arrives.
      */
     private Effect<Object, ServerState> onLeaseWaitElapsed(
             ServerState state, LeaseWaitElapsed elapsedWait) {
@@ -297,8 +298,9 @@ public final class ServerEntity
                 environment.isFailoverEnabled(),
                 environment.hostsOnlyUnreachablePairs(name),
                 fencingMode(loss),
-                // The next sequence number uniquely identifies this suspicion, because marking a
-                // server as suspect always persists an event.
+                // The suspicion ID distinguishes this suspected failure from earlier ones. The next
+                // sequence number is a unique ID, because every suspicion persists an event and
+                // thereby uses up that number.
                 lastSequenceNumber(context) + 1);
     }
 
@@ -327,6 +329,10 @@ public final class ServerEntity
         return refusal.isPresent() ? Effect().none() : process(state, join.input());
     }
 
+    /**
+     * Sets the {@code responding} flag of a power-off confirmation if this node can reach the
+     * server. Other requests are returned unchanged.
+     */
     private ServerInput.Request withLocalReachability(ServerInput.Request request) {
         return switch (request) {
             case ServerInput.ConfirmOff(var incarnation, var responding) ->
@@ -346,8 +352,9 @@ public final class ServerEntity
                         "lease expired during the preceding %d ms wait%s"
                                 .formatted(
                                         delay.toMillis(),
-                                        // This text is used only if no fence agent has confirmed
-                                        // the power-off by the time the timer fires.
+                                        // NO_SUSPICION_ID means that fencing has already begun. If
+                                        // a fence agent does confirm the power-off before the timer
+                                        // fires, this text is discarded.
                                         awaitExpiry.suspicionId()
                                                                 == ServerAction.AwaitLeaseExpiry
                                                                         .NO_SUSPICION_ID
@@ -377,8 +384,8 @@ public final class ServerEntity
     }
 
     /**
-     * Cancels a running fence agent. Its result would be lost, and it might power off a server that
-     * has recovered in the meantime.
+     * Cancels a running fence agent. If the agent kept running, its result would be lost, and it
+     * might power off a server that has since recovered.
      */
     @Override
     protected void onStop() {

@@ -18,10 +18,8 @@ public interface ServerEntityEnvironment {
     String address(ServerName server);
 
     /**
-     * Returns the cluster's lease terms. These are the timing settings of the leases that permit
-     * servers to run VMs. A cluster that has no terms yet accepts the proposed terms.
-     *
-     * @param replaceExisting whether the proposed terms should also replace existing terms
+     * Proposes lease terms (timing settings), and returns the terms that the cluster then uses. The
+     * proposal is accepted if the cluster has no terms yet, or if {@code replaceExisting} is true.
      */
     CompletionStage<LeaseTerms> proposeLeaseTerms(
             LeaseTerms proposedTerms, boolean replaceExisting);
@@ -30,8 +28,8 @@ public interface ServerEntityEnvironment {
     void refuseAdmission(ServerName server, String reason);
 
     /**
-     * Returns how long to wait for a server's lease to expire if the journal has no lease terms for
-     * that server. The result assumes the longest known terms.
+     * Returns the longest wait for lease expiry that any known lease terms require. This wait
+     * applies to a server that has no lease terms in the journal.
      */
     Duration longestLeaseExpiryWait();
 
@@ -49,8 +47,9 @@ public interface ServerEntityEnvironment {
     boolean isFailoverEnabled();
 
     /**
-     * Returns whether an unreachable server hosts only lockstep VMs (which run on two servers at
-     * once) whose other server is unreachable too. Fencing such a server would be pointless.
+     * Returns whether every VM on an unreachable server runs in lockstep with a peer that is
+     * unreachable too. Fencing such a server could kill a running guest that cannot restart
+     * elsewhere.
      */
     boolean hostsOnlyUnreachablePairs(ServerName server);
 
@@ -61,8 +60,8 @@ public interface ServerEntityEnvironment {
     boolean hostsLockstepReplicas(ServerName server);
 
     /**
-     * Returns how long a server may be unresponsive before its fence agent is called. If the result
-     * is empty, unresponsiveness alone does not trigger the agent until the lease has expired.
+     * Returns how long a server may be silent before its fence agent is called. If the result is
+     * empty, silence alone never triggers the agent before the server's lease has expired.
      */
     Optional<Duration> silenceBeforeFencing();
 

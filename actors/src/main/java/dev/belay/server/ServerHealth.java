@@ -26,13 +26,13 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 /**
  * Sends two kinds of report to this server's {@link ServerEntity}: the health of components such as
  * NICs and drives, and the missing prerequisites for VMs that might fail over to this server.
- * Reports are sent only while the server holds an incarnation (generation number), that is, while
- * it is admitted to the cluster.
+ * Reports are sent only while the server is admitted to the cluster. Each admission gives the
+ * server a new incarnation number, which the reports carry.
  */
 public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     /**
-     * Throttles unchanged reports while all components are healthy. The first N are sent, and after
-     * that only every Nth.
+     * Throttles unchanged reports while all components are healthy. The first ten are sent, and
+     * after that only one in ten.
      */
     private static final int HEALTHY_REPORT_THROTTLE = 10;
 
@@ -41,7 +41,7 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     /** The incarnation that the server now holds, if any. */
     record IncarnationChanged(Optional<Incarnation> incarnation) implements Message {}
 
-    /** Causes the report to be resent, because messages can be lost. */
+    /** Causes the component report to be resent, because messages can be lost. */
     record Tick() implements Message {}
 
     record SensorReported(String sensor, List<Component> components) implements Message {}
@@ -128,7 +128,8 @@ public final class ServerHealth extends AbstractBehavior<ServerHealth.Message> {
     }
 
     /**
-     * Holds back the first report until all sensors have reported, unless a component is unhealthy.
+     * Reports the components' health. An unhealthy component is reported at once. Otherwise the
+     * report waits until every sensor has delivered a result.
      */
     private void reportComponents() {
         var allComponents =

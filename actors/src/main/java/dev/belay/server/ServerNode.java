@@ -49,13 +49,17 @@ import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
- * The root actor of a node that runs VMs. It forwards commands to the replica actors, each of which
- * manages one VM's process. It also uses {@link IncarnationStateMachine} to manage the server's
- * incarnation (generation number) and lease (permission to run VMs). Commands come from entities,
- * the cluster-wide actors that each manage one VM or server.
+ * The root actor of a node that runs VMs. Decisions are made elsewhere, by cluster-wide actors
+ * called entities. There is one entity for each VM and one for each server. This actor forwards the
+ * commands of each VM's entity to that VM's local replica actor.
  *
- * <p>After a crash of the node process, this actor reattaches to the running VMs. If the server has
- * been fenced, it kills all VMs, reports the cleanup, and requests the next incarnation.
+ * <p>This actor also runs {@link IncarnationStateMachine}, which manages the server's lease and
+ * incarnation. The incarnation is a number that grows when the server rejoins the cluster after a
+ * reboot or after killing all its VMs (safety.md 1).
+ *
+ * <p>After a crash of the node process, this actor keeps the incarnation and reattaches to the
+ * running VMs. If the server has been fenced, this actor kills all VMs, reports the cleanup, and
+ * requests the next incarnation.
  */
 public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     /**
@@ -75,6 +79,7 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     /** Sent by this server's entity when it has admitted the server to the cluster. */
     public record Admitted(@WireName("admitted") ServerState.Server admission) implements Message {}
 
+    /** Commands this server to kill all replicas of incarnation {@code upTo} or earlier. */
     public record CleanUp(Incarnation upTo, boolean fenced) implements Message {}
 
     /** Sent by this server's entity when it rejects the request to join. */
@@ -272,7 +277,10 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         return clock.get();
     }
 
-    /** Forwards the start commands that the queue has released, as if they had just arrived. */
+    /**
+     * Stores the start queue's new state and forwards the start commands that the queue has
+     * released.
+     */
     private void updateStartQueue(Transition<StartQueue, VmAction.StartReplica> queueTransition) {
         startQueue = queueTransition.state();
         queueTransition.commands().forEach(this::forward);
@@ -285,8 +293,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * Runs the state machine. If a command fails, this method leaves the state unchanged and
-     * returns false.
+     * Runs the incarnation state machine and executes its commands. If a command fails, this method
+     * leaves the state unchanged and returns false.
      */
     private boolean applyIncarnationInput(IncarnationInput input) {
         var transition = IncarnationStateMachine.decide(state, input);
@@ -345,8 +353,8 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * Shuts down all guests concurrently, and kills those that do not power off in time. If
-     * stopping a guest fails, the cleanup that follows kills it.
+     * Shuts down all guests concurrently, and kills those that do not power off in time. A guest
+     * that cannot be stopped here is killed by the subsequent cleanup.
      */
     private void shutDownGuests() {
         shuttingDown = true;
@@ -367,9 +375,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * Accepts an admission only if it is meant for this process. A delayed admission may be meant
-     * for an earlier boot, or for an earlier process that used shorter leases. An admission may
-     * also be meant for another machine that uses the same server name.
+     * Accepts an admission only if its boot ID and lease terms match those of this process. Any
+     * other admission is meant for an earlier boot, an earlier process with other lease terms, or
+     * another machine with the same server name.
      */
     private void onAdmitted(ServerState.Server admission) {
         if (admission.matchesJoin(dependencies.bootId(), dependencies.leaseTerms())) {
@@ -381,7 +389,10 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
         }
     }
 
-    /** Logs each reason only once, because admission is requested every second. */
+    /**
+     * Logs a reason only when it changes. Admission is requested every second, so repeated refusals
+     * would flood the log.
+     */
     private void onAdmissionRefused(String reason) {
         if (!reason.equals(lastRefusalReason)) {
             lastRefusalReason = reason;
@@ -468,9 +479,9 @@ public final class ServerNode extends AbstractBehavior<ServerNode.Message> {
     }
 
     /**
-     * Reads the VM's epoch floor; only instances with a higher epoch may start here. If the file is
-     * unreadable, this method returns the maximum epoch, so that the VM cannot start but can still
-     * be stopped.
+     * Reads the VM's epoch floor; only replicas with a higher epoch may start here. If the file is
+     * unreadable, this method returns the maximum epoch, so that the VM can be stopped but not
+     * started.
      */
     private Epoch readEpochFloor(VmName vm) {
         try {

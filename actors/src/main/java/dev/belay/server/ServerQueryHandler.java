@@ -41,8 +41,8 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
  */
 public final class ServerQueryHandler {
     /**
-     * A longer timeout would be useless, because the sender of {@link GetProgressEstimates} gives
-     * up after this time.
+     * A longer timeout would be useless, because the sender of {@link GetProgressEstimates} waits
+     * only this long.
      */
     private static final Duration QUEUE_POSITIONS_TIMEOUT = Duration.ofMillis(500);
 
@@ -133,7 +133,7 @@ public final class ServerQueryHandler {
     public record LockstepStatisticsResponse(
             @WireName("figures") Optional<LockstepStatistics> statistics) implements Response {}
 
-    /** See {@link ServerInspector#clockLag}. */
+    /** Requests how far the guest's clock has fallen behind. */
     public record GetClockLag(VmName vm, ActorRef<ClockLagResponse> replyTo)
             implements ServerNode.Query {
         @Override
@@ -167,7 +167,7 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** The form of {@link StartBackup} that is used before cluster version 3. */
+    /** The form of {@link StartBackup} that is used while the cluster version is below 3. */
     public record StartLegacyBackup(
             ReplicaId replica,
             @WireName("order") BackupParameters parameters,
@@ -183,7 +183,6 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** Starts a backup of disks on this server. */
     public record StartBackup(BackupJob job, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
@@ -192,7 +191,10 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** See {@link BackupStore#list}. */
+    /**
+     * Lists a VM's newest backups in the target directories.
+     * @param vmIds separated by spaces; a VM has several IDs if it was deleted and recreated
+     */
     public record ListBackups(
             VmName vm,
             @WireName("vmId") String vmIds,
@@ -210,7 +212,6 @@ public final class ServerQueryHandler {
 
     public record BackupsListed(List<ListedBackup> backups) implements Response {}
 
-    /** See {@link BackupStore#verify}. */
     public record VerifyBackup(
             @WireName("folder") String directory, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
@@ -220,7 +221,6 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** See {@link BackupStore#remove}. */
     public record RemoveBackup(
             @WireName("folder") String directory, ActorRef<RemovalResult> replyTo)
             implements ServerNode.Query {
@@ -235,7 +235,10 @@ public final class ServerQueryHandler {
         }
     }
 
-    /** See {@link LoadHistory#samples}. */
+    /**
+     * Requests load samples for the last hour or the last day.
+     * @param vm empty for the load of the server itself
+     */
     public record GetLoad(Optional<VmName> vm, boolean wholeDay, ActorRef<LoadResponse> replyTo)
             implements ServerNode.Query {
         @Override
@@ -276,7 +279,7 @@ public final class ServerQueryHandler {
 
     public record BridgesListed(List<String> names) implements Response {}
 
-    /** See {@link ServerInspector#verifyDiskCopies}. */
+    /** Compares a VM's disks with the copies on the VM's second server. */
     public record VerifyDisks(ReplicaId replica, boolean repair, ActorRef<ChannelOpened> replyTo)
             implements ServerNode.Query {
         @Override
@@ -323,11 +326,11 @@ public final class ServerQueryHandler {
     }
 
     /**
-     * The outcome of opening a channel.
-     *
+     * The outcome of opening a channel, which is a byte stream between this server and the
+     * requester.
      * @param refusal the reason for a failure, or empty on success
-     * @param outputRef the serialized source ref for the channel's output
-     * @param inputRef the serialized sink ref for the channel's input
+     * @param outputRef the serialized source ref for data from this server
+     * @param inputRef the serialized sink ref for data to this server
      */
     public record ChannelOpened(Optional<String> refusal, @WireName("fromGuest") String outputRef, @WireName("toGuest") String inputRef)
             implements Response {}

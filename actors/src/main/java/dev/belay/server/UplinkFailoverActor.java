@@ -30,16 +30,17 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * Tunnels this server's guest traffic through another server while an uplink is down. An uplink is
- * the NIC that connects a bridge to the client network. This actor also lends the local uplinks to
- * other servers, which means that it forwards their guest traffic.
+ * the NIC that connects a bridge to the client network. The server with the failed uplink is the
+ * borrower, and the server that forwards the traffic is the lender. This actor plays both roles.
  *
- * <p>Servers negotiate directly, without consensus. That is safe because rerouting changes only the
- * network path. If a guest has no permission to run, its output is still dropped at its tap device.
+ * <p>Servers negotiate directly, without consensus. That is safe because a tunnel cannot bypass
+ * fencing. If a guest has no permission to run, its output is dropped at its tap device, before it
+ * can reach the tunnel.
  */
 public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverActor.Message> {
     /**
-     * This actor's name as a child of the guardian. Other nodes use the name to address the actor
-     * by path.
+     * Other nodes address this actor by path, so the name must not change. "Detour" is an earlier
+     * term for uplink failover.
      */
     public static final String ACTOR_NAME = "detours";
 
@@ -76,6 +77,10 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     private record Recover() implements Message {}
 
+    /**
+     * Triggers a check of all bridges.
+     * @param periodic true if the timer sent this message, false if an uplink changed
+     */
     private record Poll(boolean periodic) implements Message {}
 
     private record OperationFailed(Throwable cause) implements Message {}
@@ -105,7 +110,10 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
 
     private UplinkLoans uplinkLoans = new UplinkLoans(Map.of());
 
-    /** No decisions are made until the failovers of an earlier node process have been recovered. */
+    /**
+     * No decisions are made until the actor has found the failovers that an earlier node process
+     * left active.
+     */
     private boolean recovered;
 
     public static Behavior<Message> create(Dependencies dependencies) {
@@ -177,7 +185,6 @@ public final class UplinkFailoverActor extends AbstractBehavior<UplinkFailoverAc
         return this;
     }
 
-    /** Logs a recurring warning only when its reason changes. */
     private void warnIfChanged(String subject, String reason) {
         if (!reason.equals(lastWarnings.put(subject, reason))) {
             getContext().getLog().warn("{}: {}", subject, reason);

@@ -72,9 +72,8 @@ public final class VmEntity
     public record CurrentState(VmState state) {}
 
     /**
-     * A switchover request that is awaiting its outcome. In a switchover, a VM that runs in
-     * lockstep on two servers is handed over from its primary to its secondary. Nothing is
-     * persisted until the handover. If this entity stops before then, the requester gets no reply
+     * A user's request to switch a lockstep VM over to its secondary. Nothing is persisted until
+     * the final step, the handover. If this entity stops before then, the requester gets no reply
      * and has to check the VM's state.
      */
     private record PendingSwitchover(VmState.Lockstep pair, ActorRef<Reply<VmState>> replyTo) {
@@ -84,6 +83,7 @@ public final class VmEntity
                     && lockstep.secondary().equals(pair.secondary()));
         }
 
+        /** Returns success if the former secondary was chosen to continue alone ("go solo"). */
         Reply<VmState> outcome(VmState state) {
             return state instanceof VmState.GoingSolo solo && solo.winner().equals(pair.secondary())
                     ? new Reply.Done<>(state)
@@ -128,14 +128,14 @@ public final class VmEntity
     private boolean receivedMessageSinceLastTick = true;
 
     /**
-     * The inputs of the last tick, if that tick had no effect. Later ticks skip the state machine
-     * while these inputs are unchanged.
+     * The state and view at the last tick, if that tick had no effect. Later ticks skip the state
+     * machine while both are unchanged.
      */
     private Optional<TickConditions> lastNoOpTick = Optional.empty();
 
     /**
-     * The state and view are compared by identity, because they remain the same instances until
-     * something changes.
+     * The conditions at a tick. Comparing by identity is enough, because a state or view remains
+     * the same instance until it changes.
      */
     private record TickConditions(VmState state, ClusterView view) {
         boolean isUnchanged(VmState currentState, ClusterView currentView) {
@@ -191,8 +191,8 @@ public final class VmEntity
     }
 
     /**
-     * Records when the final command of a failover was sent. The step is added to the failover
-     * report when the server replies.
+     * Records a failover step when the failover's final command is sent. The step is added to the
+     * failover report when the server replies.
      */
     @Override
     protected void onDispatched(List<VmAction> actions, Duration elapsed) {
@@ -260,7 +260,10 @@ public final class VmEntity
         };
     }
 
-    /** Resends unacknowledged actions, and reruns the state machine if its inputs have changed. */
+    /**
+     * Resends unacknowledged actions, and reruns the state machine if the state or the cluster view
+     * has changed.
+     */
     private Effect<Object, VmState> onTick(VmState state, VmInput.Tick tick) {
         restartIfBehind(environment.lastSequenceNr(persistenceId().id()));
         boolean receivedNoMessages = !receivedMessageSinceLastTick;

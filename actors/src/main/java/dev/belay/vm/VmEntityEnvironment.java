@@ -19,8 +19,8 @@ public interface VmEntityEnvironment {
     long lastSequenceNr(String persistenceId);
 
     /**
-     * Returns how long to wait until any server's lease (its permission to run VMs) has certainly
-     * expired. This is the longest known lease duration plus a safety margin (safety.md 13, 14).
+     * Returns how long to wait until every server's current lease has certainly expired. This is
+     * the longest known lease duration plus a safety margin (safety.md 13, 14).
      */
     Duration longestLeaseExpiryWait();
 

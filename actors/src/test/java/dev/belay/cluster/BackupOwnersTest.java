@@ -23,6 +23,7 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 
+/** Tests whether a new VM owns the backups of a deleted VM with the same name. */
 class BackupOwnersTest {
     private static final Instant EVENT_TIME = Instant.EPOCH;
     private static final VmName WEB = new VmName("web");
@@ -107,6 +108,7 @@ class BackupOwnersTest {
         assertOwnershipKept();
     }
 
+    /** An adopted domain is a libvirt VM that Belay controls. */
     @Test
     void libvirtDomainKeepsBackupsWhenAdoptedAgain() {
         var adopted =

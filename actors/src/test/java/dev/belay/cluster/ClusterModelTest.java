@@ -26,7 +26,7 @@ class ClusterModelTest {
         private final List<Entry> entries = new CopyOnWriteArrayList<>();
         private volatile Runnable listener = () -> {};
 
-        /** The maximum number of entries per read, regardless of how many were requested. */
+        /** A read returns at most this many entries, even if more were requested. */
         private volatile int maxPageSize = Integer.MAX_VALUE;
 
         void append(Object event) {

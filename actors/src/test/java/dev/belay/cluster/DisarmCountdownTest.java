@@ -9,13 +9,14 @@ import java.time.InstantSource;
 import org.junit.jupiter.api.Test;
 
 /**
- * A disarm period is a time during which automatic failover is suspended. Its end must be displayed
- * correctly even if another node recorded it with a skewed clock.
+ * During a disarm period, automatic failover is suspended. The period's end must be displayed
+ * correctly even if the node that recorded the period has a skewed clock.
  */
 class DisarmCountdownTest {
     private static final Instant NOW = Instant.parse("2026-11-01T12:00:00Z");
     private static final Duration DISARM_DURATION = Duration.ofMinutes(5);
 
+    /** The countdown identifies each disarm period by a number. These tests always use 1. */
     private final DisarmCountdown countdown =
             new DisarmCountdown(InstantSource.fixed(NOW), () -> 0);
 

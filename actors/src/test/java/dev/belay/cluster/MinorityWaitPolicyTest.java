@@ -14,8 +14,9 @@ class MinorityWaitPolicyTest {
     private long nowSeconds = 1_000;
 
     /**
-     * Polls the policy once per simulated second and returns the last result. The simulated node is
-     * in the minority and hosts VMs.
+     * Polls the policy once per simulated second, and returns whether it is waiting at the end. The
+     * simulated node hosts VMs and is on the minority side of the Pekko cluster.
+     * @param hasQuorum whether the node can nevertheless reach a Raft quorum
      */
     private boolean pollShouldWait(boolean hasQuorum, long seconds) {
         boolean waiting = true;

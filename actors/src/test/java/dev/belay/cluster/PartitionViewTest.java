@@ -78,8 +78,9 @@ class PartitionViewTest {
     }
 
     /**
-     * If both ends stayed members, gossip would never converge, and the lost node could not be
-     * removed.
+     * Charlie is lost, and the link between alpha and bravo is broken. If both alpha and bravo
+     * stayed members, gossip would never converge, and charlie could not be removed. The boolean
+     * argument says whether a node is lost.
      */
     @Test
     void downsOneEndOfBrokenLinkWhenAnotherNodeIsLost() {

@@ -9,7 +9,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A server counts as reconnecting if it responds to probes again after a network outage, but its
- * cluster heartbeats have not resumed yet.
+ * cluster heartbeats have not resumed yet. In {@code probeSucceeds("41", 0)}, the arguments are the
+ * run ID of the responding process and the time in seconds.
  */
 class ReconnectingServersTest {
     private static final String ALPHA_ADDRESS = "192.0.2.11";

@@ -19,9 +19,9 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the guards of events. A guard is a precondition on a server's incarnation (generation
- * number), and the journal checks it when committing the event (safety.md 3). Also tests which
- * replica each command targets.
+ * Tests which guards each event carries, and which replica each command targets. A guard is a
+ * precondition on a server's incarnation that the journal checks when it commits the event
+ * (safety.md 3).
  */
 class JournalGuardTest {
     private static final JournalGuard ALPHA_GUARD = new JournalGuard.Grants(ALPHA, INCARNATION_2);

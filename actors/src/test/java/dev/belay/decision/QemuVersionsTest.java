@@ -27,7 +27,10 @@ class QemuVersionsTest {
         }
     }
 
-    /** Formats the ordinal as three base-12 digits, so a higher ordinal is a newer version. */
+    /**
+     * Formats the ordinal as three base-12 digits, so a higher ordinal is a newer version. Versions
+     * of the same series differ only in the last digit.
+     */
     private static String version(int ordinal) {
         return "%d.%d.%d".formatted(ordinal / 144, ordinal / 12 % 12, ordinal % 12);
     }

@@ -30,9 +30,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Shared fixtures for the state machine tests. {@code I1} to {@code I3} are incarnations (a
- * server's generation numbers). A replica is one VM's process on one server, and is identified by
- * its {@link ReplicaId}. {@code E6} to {@code E8} are epochs, which number a VM's replicas.
+ * Shared fixtures for the state machine tests. A {@link ReplicaId} identifies a replica, which is
+ * one VM's process on one server. Each new replica of a VM gets a higher epoch. A server gets a new
+ * incarnation each time it is admitted to the cluster.
  */
 public final class Samples {
     public static final Instant NOW = Instant.parse("2026-11-01T12:00:00Z");
@@ -145,7 +145,6 @@ public final class Samples {
         return Vm.create(SPEC, desired, Epoch.NONE).withGrantedEpoch(EPOCH_7);
     }
 
-    /** Returns a VM whose desired state is RUNNING. */
     public static Vm vmThatShouldRun() {
         return vm(DesiredState.RUNNING);
     }
@@ -163,7 +162,6 @@ public final class Samples {
         return lockstepVm().withLevel(ProtectionLevel.RESTART);
     }
 
-    /** Returns a VM in the middle of its first failover. */
     public static Vm vmInFailover() {
         return vmThatShouldRun()
                 .withFailover(

@@ -23,10 +23,13 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Invariants that hold for every transition of the two state machines that run on a server. {@link
- * ReplicaState} tracks one VM's process; epochs up to its epoch floor must never start again.
- * {@link IncarnationState} tracks the server's generation number; an incarnation is cleaned up once
- * all its VMs have been killed.
+ * Invariants that hold for every transition of the two state machines that run on a server.
+ *
+ * <p>{@link ReplicaState} tracks one VM's process. Each start has a new, higher epoch. The epoch
+ * floor is the highest epoch used so far, and only epochs above it may start.
+ *
+ * <p>{@link IncarnationState} tracks the server's incarnation, a number that increases after a
+ * reboot or fencing. An incarnation is cleaned up once all its VMs have been killed.
  */
 public final class ServerSideInvariants {
     private ServerSideInvariants() {}
@@ -76,8 +79,9 @@ public final class ServerSideInvariants {
                 }
                 case ReplicaCommand.Sync(var replicaId, var secondary, _) -> {
                     assertThat(activeReplicaId(before)).as(description).contains(replicaId);
-                    // The same sync may start again if the guest runs on its mirror's disks,
-                    // because the migration to that mirror can be retried any number of times.
+                    // A sync may start a second time in only two cases. Either the first attempt is
+                    // no longer in progress (as after a node restart), or the guest runs on its
+                    // mirror's disks and retries the migration to that mirror.
                     boolean isRetry =
                             before.phase() instanceof Running running
                                     && (running.role()

@@ -69,7 +69,8 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Applies every input to every VM state and server state, and checks the invariants. Some inputs
- * refer to the VM's current replica; others have the wrong epoch, server or incarnation.
+ * refer to the VM's current replica, and others refer to a replica with a different epoch, server
+ * or incarnation.
  */
 class StateInputMatrixTest {
     private static final FailureHistory FAILED_TWICE =
@@ -129,6 +130,10 @@ class StateInputMatrixTest {
         return states.stream().distinct().toList();
     }
 
+    /**
+     * Returns the states of a VM that uses two servers. A replica "goes solo" when it continues
+     * without its peer.
+     */
     private static List<VmState> pairStates() {
         var states = new ArrayList<VmState>();
         var oldReplica = replicaId(EPOCH_6, BETA, INCARNATION_1);

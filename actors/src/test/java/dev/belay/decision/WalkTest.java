@@ -50,10 +50,12 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Feeds random sequences of inputs (walks) to the VM and server state machines and checks their
- * invariants. Each walk ends with a recovery phase that simulates a healthy cluster, and must then
- * have converged. A seed's value also selects the kinds of input. Rerun a single seed with {@code
- * -Dseed=N}.
+ * Feeds random sequences of inputs (walks) to the VM and server state machines, and checks their
+ * invariants. Each walk ends by simulating a healthy cluster, after which the state must have
+ * converged.
+ *
+ * <p>The lowest seeds use only basic inputs. Higher seed ranges add spec changes, then disk
+ * changes, and then disk jobs. Rerun a single seed with {@code -Dseed=N}.
  */
 class WalkTest {
     private static final int BASIC_WALKS = 800;

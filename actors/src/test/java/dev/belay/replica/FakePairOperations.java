@@ -18,8 +18,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiConsumer;
 
 /**
- * A fake for tests of vouching, in which the two replicas of a VM confirm that they are in sync and
- * thereby extend each other's deadlines. It records those extensions and supports little else.
+ * A fake that records watchdog deadline extensions and supports little else. A watchdog pauses its
+ * replica (VM process) at a deadline. In lockstep, a replica can extend its peer's deadline by
+ * vouching for it, that is, by confirming that the two are in sync.
  */
 final class FakePairOperations implements PairOperations {
     volatile boolean grantsExtensions;

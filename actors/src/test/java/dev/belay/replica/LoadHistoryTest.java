@@ -10,6 +10,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * In calls to {@code samples}, {@code Optional.empty()} selects the whole server. Passing {@code
+ * true} selects a day of five-minute averages, and {@code false} an hour of raw samples.
+ */
 class LoadHistoryTest {
     private final LoadHistory history = new LoadHistory();
 

@@ -27,9 +27,13 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the heartbeats between the primary and the secondary replica of a VM, each of which is
- * identified by a {@code ReplicaId}. The first replica to report its peer as lost continues alone. A
- * replica can also vouch for its peer, which extends how long the peer may run.
+ * Tests the heartbeats between a VM's primary and secondary replicas. The first replica to report
+ * its peer as lost continues alone. A replica can also extend the deadline until which its peer may
+ * run.
+ *
+ * <p>In {@code ActivePair}, true means that the local replica is the primary. In {@code
+ * StartMonitoring}, true allows extra time for the first heartbeat. In {@code Heartbeat}, true
+ * acknowledges the peer's heartbeats.
  */
 class PairHeartbeatsTest {
     private static final ActorTestKit KIT = ActorTestKit.create();
@@ -45,7 +49,7 @@ class PairHeartbeatsTest {
                     LEASE_DURATION,
                     (_, _) -> {});
 
-    /** The sender of each heartbeat that was sent before the peer's heartbeats arrived. */
+    /** The sender of each heartbeat that did not acknowledge the peer's heartbeats. */
     private final List<ReplicaId> heartbeatsWithoutAck = new CopyOnWriteArrayList<>();
 
     /** The sender of each heartbeat that acknowledged the peer's heartbeats. */
@@ -177,8 +181,8 @@ class PairHeartbeatsTest {
     }
 
     /**
-     * A new secondary waits indefinitely for the first heartbeat. It must not do so after a restart
-     * notice, because the primary may never return.
+     * A new secondary normally waits indefinitely for a heartbeat. Once the primary's node
+     * announces a restart, the secondary needs a timeout, because that node might never return.
      */
     @Test
     void secondaryEventuallyReportsRestartingPeerAsLost() {
@@ -199,8 +203,8 @@ class PairHeartbeatsTest {
         actor.tell(new PairHeartbeats.Heartbeat(PEER, LOCAL, true));
         actor.tell(new PairHeartbeats.PeerRestarting(replicaId(5, "beta"), LOCAL));
         await().atMost(Duration.ofSeconds(30)).until(() -> !peerLostEvents.isEmpty());
-        // If the notice had been accepted, more than 80 heartbeats would have been sent before the
-        // timeout. The limit is high because a scheduling stall causes a burst of heartbeats.
+        // Accepting the notice would extend the timeout enough for more than 80 heartbeats. A lower
+        // limit would be unreliable, because a scheduling stall causes a burst of heartbeats.
         assertThat(heartbeatsWithoutAck.size()).isLessThan(80);
     }
 
@@ -326,8 +330,9 @@ class PairHeartbeatsTest {
     }
 
     /**
-     * A server that can send but not receive times out long before its peer does. It must delay its
-     * report so that the healthy peer continues instead.
+     * A server that gets no reply from the quorum must delay its loss report. That server may be
+     * able to send but not receive, and would then time out long before its healthy peer. The delay
+     * lets the healthy peer report first and continue.
      */
     @Test
     void replicaWithoutQuorumReportsLossLaterThanItsPeer() {

@@ -27,8 +27,7 @@ class ComponentActorTest {
     private static final Duration FAST_POLL_INTERVAL = Duration.ofMillis(10);
 
     /**
-     * A poll times out after four intervals. This interval is long enough to avoid that on a busy
-     * machine.
+     * Long enough that polls do not time out on a busy machine. The timeout is four poll intervals.
      */
     private static final Duration SLOW_POLL_INTERVAL = Duration.ofMillis(250);
 

@@ -16,10 +16,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/**
- * A drill tests failover by isolating a server from the network. The isolation must follow a
- * successful preparation, and drills must never overlap.
- */
+/** Tests the actor that isolates a server from the network for a failover drill. */
 class DrillActorTest {
     private static final ActorTestKit KIT =
             ActorTestKit.create(ConfigFactory.parseString("pekko.loglevel = OFF"));
@@ -55,6 +52,7 @@ class DrillActorTest {
         }
     }
 
+    /** Returns the reason for a refusal, or empty if the preparation succeeded. */
     private Optional<String> prepare() {
         drillActor.tell(new DrillActor.Prepare(probe.ref()));
         return probe.receiveMessage(REPLY_TIMEOUT).refusal();

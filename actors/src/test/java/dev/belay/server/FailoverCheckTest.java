@@ -26,7 +26,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /**
- * A server checks each candidate (a VM that could fail over to it) and reports any missing
+ * Tests how a server checks the VMs that could fail over to it (the candidates) for missing
  * prerequisites.
  */
 class FailoverCheckTest {
@@ -78,8 +78,9 @@ class FailoverCheckTest {
     }
 
     /**
-     * The check timeout exceeds the cache lifetime here, so repeating the hanging checks would
-     * starve the third VM.
+     * The checks of two VMs hang until they time out after 200 ms. Their cached results expire
+     * after only 50 ms, so one of the two checks is always due again. The third VM must still be
+     * checked.
      */
     @Test
     void hangingCheckDoesNotBlockChecksOfOtherVms() {

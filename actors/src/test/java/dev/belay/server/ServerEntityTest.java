@@ -67,7 +67,6 @@ class ServerEntityTest {
     private EventSourcedBehaviorTestKit<ServerEntity.Message, ServerEvent, ServerState>
             serverEntity;
 
-    /** Forwards dispatched actions to a probe. */
     private final class FakeEnvironment implements ServerEntityEnvironment {
         private final ActorRef<ServerAction> probe;
 
@@ -182,7 +181,7 @@ class ServerEntityTest {
                 new ServerAction.NotifyVm(WEB, new VmInput.Reserved(serverName, INCARNATION_1, new Epoch(1))));
     }
 
-    /** Spawns an entity whose lease does not expire during the test. */
+    /** Spawns the entity of a server whose lease does not expire during the test. */
     private void spawnWithLongLease() {
         serverName = new ServerName("server-" + ENTITY_COUNTER.incrementAndGet());
         leaseTerms =

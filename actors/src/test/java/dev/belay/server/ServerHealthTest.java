@@ -40,8 +40,8 @@ class ServerHealthTest {
     }
 
     /**
-     * Reports are repeated because they can be lost. Only reports of unhealthy components are
-     * urgent.
+     * Reports are repeated because they can be lost. A healthy report is not urgent, so it is
+     * repeated less often.
      */
     @Test
     void repeatsHealthyReportsLessOftenThanUnhealthyReports() {
@@ -64,6 +64,7 @@ class ServerHealthTest {
         assertThat(reports).hasSizeGreaterThan(ticks);
     }
 
+    /** A server has an incarnation only while it is admitted to the cluster. */
     @Test
     void reportsNothingWhileServerIsNotAdmitted() {
         healthActor.tell(new ServerHealth.SensorReported("uplinks", List.of(Samples.NO_CARRIER)));

@@ -195,8 +195,9 @@ class ServerNodeTest {
     }
 
     /**
-     * A guest that powers itself off is not restarted, so such a report would leave the VM stopped
-     * for good.
+     * A server that shuts down ({@code Leave}) powers off its guests. If it reported that a guest
+     * had powered itself off, Belay would never restart that VM. The test sends a guest panic event
+     * only to mark the end of the reports.
      */
     @Test
     void serverShutdownIsNotReportedAsGuestPowerOff() throws Exception {

@@ -17,7 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests the state that a server keeps across process restarts: its incarnation (generation number),
- * and each VM's epoch floor (the highest instance number that the server has used).
+ * and each VM's epoch floor. Epochs number the successive processes of a VM, and the floor is the
+ * highest epoch seen on this server.
  */
 class ServerStateFilesTest {
     private static final LeaseTerms LEASE_TERMS =

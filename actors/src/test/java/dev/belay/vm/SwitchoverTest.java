@@ -32,13 +32,13 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * A switchover makes a VM's secondary instance take over from its primary. The request must not be
- * answered until the outcome is known.
+ * Tests that a switchover request is not answered until its outcome is known. In a switchover, a
+ * VM's secondary takes over from the primary and continues alone ("solo").
  */
 class SwitchoverTest {
     /**
-     * Uses manual time so that the tests control the {@code HandOver} input, which completes a
-     * switchover. The entity's timer would otherwise send it after one second.
+     * Uses manual time so that the tests decide when a switchover completes. Otherwise a timer
+     * would complete it after one second, by sending {@code HandOver}.
      */
     private static final ActorTestKit KIT =
             ActorTestKit.create(

@@ -33,7 +33,7 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests the event-sourced actor (entity) that manages one VM: which events it persists and which
- * actions it dispatches. A {@code ReplicaId} permits one server to run the VM.
+ * actions it dispatches. A {@code ReplicaId} identifies the VM's process on one server.
  */
 class VmEntityTest {
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -75,7 +75,6 @@ class VmEntityTest {
                                 Optional.empty())));
     }
 
-    /** Forwards dispatched actions to a probe. */
     private static final class FakeEnvironment implements VmEntityEnvironment {
         private final ActorRef<VmAction> probe;
         private volatile ClusterView clusterView = viewWithFreeMemory(4096);

@@ -23,9 +23,10 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Adopts a libvirt domain that is defined on this server and is shut off. Afterward, libvirt still
- * launches the VM, but Belay decides where and when it runs. The domain's disk files are not
- * modified. {@link #run} blocks.
+ * Adopts a libvirt domain that is defined on this server and is shut off. Afterward, libvirt
+ * launches the VM as before, but Belay decides where and when it runs. The domain's disk files are
+ * not modified. If Belay has retained disk copies from an earlier adoption, the VM can use those
+ * instead.
  */
 public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request request) {
     public record Request(
@@ -35,6 +36,10 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             Optional<String> diskChoice,
             boolean dryRun) {}
 
+    /**
+     * Blocks until the domain is adopted or the dry run has passed, and returns a message for the
+     * user.
+     */
     public String run() throws IOException {
         var virsh = Virsh.local();
         virsh.requireSupportedVersion(false);
@@ -169,6 +174,10 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
         }
     }
 
+    /**
+     * Claims the domain, checks with a trial start that libvirt can launch it, and creates the VM
+     * in the cluster.
+     */
     private void adopt(
             LockedDomain domain,
             VmSpec spec,
@@ -193,8 +202,8 @@ public record AdoptDomainJob(LibvirtJobContext context, AdoptDomainJob.Request r
             context.awaitAdoptionState(spec.adopted().orElseThrow().uuid(), true);
         } finally {
             context.staging().releaseDirectory(stagingDirectory);
-            // After the create request is sent, the VM may exist despite a failure here, so cleanup
-            // is left to the periodic tasks.
+            // Clean up only if the create request was never sent. Otherwise the VM may exist
+            // despite the failure, and the periodic tasks handle any cleanup.
             if (!vmMayExist) {
                 Directories.delete(stagingDirectory);
                 domain.abandon();

@@ -26,6 +26,7 @@ public final class AdoptedVms {
                 ::run;
     }
 
+    /** Returns the TPM launcher for a trial start, which tests whether libvirt can start a VM. */
     static TrialStart.TpmLauncher trialTpmLauncher(ImportStagingArea staging) {
         return (spec, socket) -> TrialTpm.startListening(staging.settings(), spec, socket);
     }

@@ -10,15 +10,15 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). If the domain
- * was adopted before, Belay may have retained copies that are newer than libvirt's files, and the
- * VM must never silently boot from outdated data. {@link #resolve} blocks.
- *
+ * Chooses the disks for a libvirt domain that Belay is about to adopt (take over). Belay might have
+ * retained the domain's definition and disks from an earlier adoption. The retained disks can be
+ * newer than libvirt's files. In that case, silently using libvirt's files would boot the VM from
+ * outdated data.
  * @param choice the user's choice: {@code original} for libvirt's files, {@code kept} for the
- *     retained disks, or an epoch to select one of several retained sets
+ * retained disks, or an epoch number to select one of several retained sets
  */
 record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) {
-    /** Returns the retained disks to use, or empty to use libvirt's files. */
+    /** Returns the retained disks to use, or empty to use libvirt's files. This method blocks. */
     Optional<RetainedDisks> resolve(LockedDomain domain, VmSpec spec) {
         var definition = DomainDefinition.of(spec);
         if (domain.isAdopted()) {
@@ -30,7 +30,7 @@ record AdoptionDiskSelector(LibvirtJobContext context, Optional<String> choice) 
             return Optional.empty();
         }
         var removedDefinition = domain.removedDefinition();
-        // Belay 0.3.0 did not record the VM's former names.
+        // Fall back to the current name, because Belay 0.3.0 did not record former names.
         var formerNames = domain.formerNames().isEmpty() ? List.of(spec.name()) : domain.formerNames();
         var candidates = new ArrayList<RetainedDisks>();
         for (var name : formerNames) {

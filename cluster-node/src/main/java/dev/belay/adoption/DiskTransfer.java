@@ -21,8 +21,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Copies a VM's disks when the VM is handed from libvirt to Belay or back. Belay keeps its own
- * copies of the disks that it mirrors to a second server. Any method that accesses files blocks.
+ * Copies a VM's disks when the VM is handed from libvirt to Belay or back. Copying is needed
+ * because Belay stores mirrored disks in its own files. All file access is blocking.
+ *
+ * <p>Firmware storage (the UEFI variables and the TPM state) is also modeled as disks.
  */
 record DiskTransfer(LibvirtJobContext context) {
     /**
@@ -33,6 +35,8 @@ record DiskTransfer(LibvirtJobContext context) {
     /**
      * Decides which disks will be mirrored, and fills in their sizes. A disk keeps its libvirt path
      * until it is copied.
+     * @param retainedDisks disks that Belay already has for this VM. They are used instead of the
+     * matching libvirt disks.
      */
     VmSpec planDisks(VmSpec spec, boolean shouldMirror, Optional<RetainedDisks> retainedDisks) {
         var disks =
@@ -188,8 +192,8 @@ record DiskTransfer(LibvirtJobContext context) {
     }
 
     /**
-     * Runs the task when the server's queue of bulk jobs has a free slot. The queue is skipped if
-     * only the small UEFI and TPM files are copied.
+     * Runs the task when the server's queue of bulk jobs has a free slot. A task that copies
+     * nothing but the small UEFI and TPM files runs immediately.
      */
     void runQueued(VmSpec spec, Await.Step copyTask) throws IOException {
         if (!mirrorsGuestDisks(spec)) {

@@ -41,7 +41,7 @@ public record LibvirtJobContext(
     private static final long POLL_MILLIS = 100;
 
     public interface Task {
-        /** Runs the task and returns the result message for the user. */
+        /** Returns the result message for the user. */
         String run(LibvirtJobContext context) throws IOException;
     }
 
@@ -59,8 +59,8 @@ public record LibvirtJobContext(
     }
 
     /**
-     * Creates an error to which {@link #run} appends "Nothing was changed." Use it only while that
-     * statement is true.
+     * Creates an error to which {@link #run} appends "Nothing was changed." Use it only before the
+     * job has made any change.
      */
     static HypervisorException refusal(String reason) {
         return new HypervisorException(reason, false);
@@ -79,8 +79,8 @@ public record LibvirtJobContext(
     }
 
     /**
-     * Throws unless this server can run the VM. If the cluster has other servers, at least one of
-     * them must also be able to run it.
+     * Checks that this server can run the VM. In a cluster with several servers, also checks that
+     * at least one other server can run it. Throws if either check fails.
      */
     void requireEligibleServers(VmSpec spec) {
         var serverQueries = api.servers();

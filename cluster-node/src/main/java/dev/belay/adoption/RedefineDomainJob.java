@@ -14,8 +14,8 @@ import java.io.IOException;
 import java.util.Optional;
 
 /**
- * Updates the specification of a Belay-managed libvirt VM after the user has edited its domain XML
- * on this server. {@link #run} blocks.
+ * Updates the specification of an adopted VM (a libvirt VM that Belay manages) after the user has
+ * edited its domain XML on this server. {@link #run} blocks.
  */
 public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
     public String run() throws IOException {
@@ -55,8 +55,8 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
                                     currentSpec.name(),
                                     new VmInput.ChangeSpec(newSpec, Optional.of(currentSpec)));
             if (newSpec.adopted().equals(currentSpec.adopted())) {
-                // The edit changed only the XML formatting, so DomainReconciler sees no change.
-                // Rewrite the local definition here.
+                // Rewrite the local definition here. The edit changed only the XML formatting, so
+                // the cluster's definition is unchanged and DomainReconciler will not act.
                 lockedDomain.redefine(newSpec);
             }
             return "%s now has the definition from %s on all servers."
@@ -93,8 +93,9 @@ public record RedefineDomainJob(LibvirtJobContext context, VmSpec currentSpec) {
     }
 
     /**
-     * Disks are matched by their libvirt paths, because a device name such as {@code vda} changes
-     * when the disk moves to another bus.
+     * Merges a disk with the current disk that has the same libvirt path. Device names such as
+     * {@code vda} cannot be used for matching, because they change when a disk moves to another
+     * bus.
      */
     private DiskSpec mergeDisk(DiskSpec editedDisk) {
         int index =

@@ -26,7 +26,7 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Hands a stopped VM that Belay adopted from libvirt back to libvirt on this server. Any disks that
+ * Returns a stopped VM to libvirt on this server, undoing its adoption by Belay. Any disks that
  * Belay mirrors are copied to new files, because libvirt's original files are outdated. {@link
  * #run} blocks.
  */
@@ -35,6 +35,7 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     private static final DateTimeFormatter TIMESTAMP_FORMAT =
             DateTimeFormatter.ofPattern("yyyyMMdd-HHmmss").withZone(ZoneOffset.UTC);
 
+    /** Releases the VM and returns a message for the user. */
     public String run() throws IOException {
         var name = vm.spec().name();
         var uuid = vm.spec().adopted().orElseThrow().uuid();
@@ -86,9 +87,9 @@ public record ReleaseDomainJob(LibvirtJobContext context, Vm vm) {
     }
 
     /**
-     * Throws if the user has changed a mirrored disk's path or format in the domain XML. Only the
-     * original paths are replaced with the new files, so the VM would otherwise boot from outdated
-     * data.
+     * Throws if the user has changed a mirrored disk's path or format in the domain XML. This job
+     * finds each disk by its original path and points it to a new file. An edited disk could be
+     * missed, and the VM would then boot from outdated data.
      */
     private void requireDisksNotEdited(DomainDefinition definition) {
         var originalDisks = DomainDefinition.of(vm.spec()).disks();

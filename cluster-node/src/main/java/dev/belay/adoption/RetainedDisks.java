@@ -14,12 +14,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The disk copies that remain from an earlier adoption of a libvirt domain, that is, from a period
- * in which Belay managed the domain.
- *
+ * The disk copies that remain from an earlier adoption of a libvirt domain. An adoption is a period
+ * in which Belay manages the domain.
  * @param vm the VM's name during that adoption
- * @param originals the libvirt disks from which the copies were made; they lack everything that the
- *     VM wrote since
+ * @param orphanedDisks the cluster's record of these copies
+ * @param originals the libvirt disks from which the copies were made, in the same order. The
+ * originals lack everything that the VM wrote after they were copied.
  */
 record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> originals) {
     static RetainedDisks of(
@@ -34,9 +34,11 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
     }
 
     /**
-     * Returns whether the specification still refers to one of the outdated original files. A VM
-     * that is handed back to libvirt gets up-to-date files under new paths, but the TPM file keeps
-     * its path. The TPM is therefore ignored unless it is the only retained disk.
+     * Returns whether the spec uses one of the outdated original files.
+     *
+     * <p>An outdated file is recognized by its path: when Belay hands a VM back to libvirt, the
+     * up-to-date disks get new paths. The TPM file keeps its path even when it is up to date. It is
+     * therefore considered only if no other disk was retained.
      */
     boolean supersedesFilesOf(VmSpec spec) {
         return spec.disks().stream()
@@ -44,7 +46,6 @@ record RetainedDisks(VmName vm, OrphanedDisks orphanedDisks, List<DiskSpec> orig
                         indexOfOriginal(disk) >= 0 && (!disk.isTpm() || originals.size() == 1));
     }
 
-    /** Fails unless every retained disk corresponds to a disk in the specification. */
     void requireAllOriginalsIn(VmSpec spec) {
         if (originals.size() != orphanedDisks.disks().size()
                 || spec.disks().stream().filter(disk -> indexOfOriginal(disk) >= 0).count()

@@ -16,8 +16,9 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
- * Verifies a backup on a background thread while another program reads the same files, so that both
- * share the page cache. {@link #close} cancels the verification.
+ * Verifies a backup on a background thread while another program reads the same files. Because the
+ * reads overlap in time, the page cache can serve both readers. {@link #close} cancels the
+ * verification.
  */
 public final class BackgroundVerification implements AutoCloseable {
     private static final long POLL_MILLIS = 100;

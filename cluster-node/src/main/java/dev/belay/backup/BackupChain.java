@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  */
 public final class BackupChain {
     /**
-     * Chains are limited because a restore opens every backup in the chain, and a damaged backup
+     * The length is limited because a restore opens every backup in the chain, and a damaged backup
      * invalidates all later backups.
      */
     public static final int MAX_LENGTH = 16;
@@ -49,8 +49,7 @@ public final class BackupChain {
     /**
      * Maps each backup's name to the names of its children. Unfinished backups, renamed backups and
      * backups of other VMs also count as children.
-     *
-     * @throws IOException if the parent of one of this VM's backups cannot be determined
+     * @throws IOException if a backup of this VM has a parent that cannot be determined
      */
     static Map<String, Set<String>> childrenByParent(Path backupsDirectory, String vm) throws IOException {
         var childrenByParent = new HashMap<String, Set<String>>();

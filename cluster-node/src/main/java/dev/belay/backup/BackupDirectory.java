@@ -25,7 +25,7 @@ import java.util.regex.Pattern;
 /**
  * Reads and writes the directory of one backup, which holds the disk images, the VM specification
  * and a manifest. The content is untrusted, because other programs may write to the backup storage.
- * Methods that access files block.
+ * All file access is blocking.
  */
 public record BackupDirectory(Path path) {
     public static final String SPEC_FILE = "vm.json";
@@ -93,7 +93,10 @@ public record BackupDirectory(Path path) {
         }
     }
 
-    /** Returns the parent of an incremental backup. The parent's directory may no longer exist. */
+    /**
+     * Returns the backup on which an incremental backup is based. Its directory may no longer
+     * exist.
+     */
     public Optional<BackupDirectory> parentBackup() {
         return manifest()
                 .flatMap(BackupManifest::parent)
@@ -210,16 +213,15 @@ public record BackupDirectory(Path path) {
 
     /**
      * Returns a copy of the specification in which the disks refer to this backup's images. The
-     * disks also get explicit sizes, so that the VM does not need the images after its first start.
-     *
-     * @param pathOnServers the path of this directory on the servers
+     * disks also get explicit sizes. Otherwise, the VM would still need the images after its first
+     * start, to determine those sizes.
      */
     public ObjectNode specWithImagePaths(ObjectNode specification, Path pathOnServers) {
         var spec = specification.deepCopy();
         for (var disk : backedUpDisks(spec)) {
             var image = imageFileName(disk);
             disk.put("image", pathOnServers.resolve(image).toString());
-            // The UEFI variable store has a fixed size.
+            // Skip the "flash" disk, which is the UEFI variable store and has a fixed size.
             if (!disk.path("bus").asText().equalsIgnoreCase("flash")
                     && disk.path("sizeMiB").asText("0").equals("0")) {
                 virtualSizeBytes(image).ifPresent(size -> disk.put("sizeMiB", Math.ceilDiv(size, MIB)));
@@ -230,7 +232,7 @@ public record BackupDirectory(Path path) {
 
     /**
      * Changes the VM name in a specification. If {@code keepsIdentity} is false, the VM also gets
-     * new MAC addresses and a new UUID.
+     * new MAC addresses and, if it has a UUID, a new UUID.
      */
     public static void renameVmInSpec(ObjectNode spec, String name, boolean keepsIdentity) {
         if (spec.path("cloudInit") instanceof ObjectNode cloudInit

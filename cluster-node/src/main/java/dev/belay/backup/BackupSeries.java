@@ -25,9 +25,12 @@ import java.util.function.Predicate;
 
 /**
  * Numbers and prunes one series of a VM's backups, such as its daily backups, in a target
- * directory. Only the manifests and the journal (the cluster's event log) determine whether a
- * backup belongs to the series; name patterns and timestamps do not. Any method that accesses the
- * directory blocks.
+ * directory. All file access is blocking.
+ *
+ * <p>A backup's manifest records its {@link Origin}: the cluster, the VM, the series and a sequence
+ * number. Only the manifests and the cluster log determine whether a backup belongs to the series;
+ * name patterns and timestamps do not. An incremental backup depends on its parent, so backups form
+ * chains.
  */
 public record BackupSeries(Path target, String vm, BackupContext context) {
 
@@ -44,8 +47,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     private record NumberedBackup(BackupDirectory backup, long sequence) {}
 
     /**
-     * Returns the origin of the next backup. A VM restored from its own backup continues the
-     * series.
+     * Returns the origin of the next backup. A VM that was restored under the same name continues
+     * the original VM's series. The result then lists the original VM as a predecessor.
      */
     public Origin nextOrigin() throws IOException {
         var restoreSources =
@@ -80,9 +83,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
 
     /**
      * Returns the parent for the next backup, or empty if the next backup must start a new chain.
-     *
-     * @param keepCount the retention limit; it also limits the chain length, because the oldest
-     *     backups of a longer chain could never be removed
+     * @param keepCount the retention limit, which also limits the chain length. A longer chain
+     * could not be pruned to this limit, because its newer backups depend on its oldest backups.
      */
     Optional<BackupDirectory> findParent(Origin nextOrigin, int keepCount) throws IOException {
         int maxChainLength =
@@ -97,8 +99,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
                                 .stream())
                 .max(Comparator.comparingLong(NumberedBackup::sequence))
                 .map(NumberedBackup::backup)
-                // A backup that is identical to its parent gets no children, so that it can be
-                // pruned as a duplicate.
+                // If the newest backup is identical to its parent, use that parent. The newest
+                // backup then has no children and can be pruned as a duplicate.
                 .flatMap(newest ->
                         newest.manifest().filter(BackupManifest::unchanged).isPresent()
                                 ? newest.parentBackup()
@@ -210,8 +212,9 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Returns the backup's position in this series; empty if it is not in the series. A backup that
-     * has no origin but is listed in the journal gets a negative position.
+     * Returns the backup's sequence number, or empty if the backup is not in this series. A backup
+     * without an origin is in the series only if the cluster log lists it. It gets a negative
+     * number, so that it counts as older than all other backups.
      */
     private Optional<Long> sequenceOf(BackupDirectory backup, Origin newestOrigin) {
         var manifest = backup.manifest();
@@ -234,8 +237,8 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Returns whether the backup has no origin or belongs to an unrelated VM that had the same
-     * name. Such a backup is never pruned.
+     * Returns whether the backup has no origin, or belongs to the same series of an unrelated VM
+     * that had the same name.
      */
     private boolean isUnrelated(BackupDirectory backup, Origin newestOrigin) {
         return backup.origin().isEmpty()
@@ -281,11 +284,10 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
     }
 
     /**
-     * Removes this VM's unfinished backups if they were abandoned, as after a server crash, and
-     * returns their names.
-     *
+     * Removes this VM's abandoned backups and returns their names. An abandoned backup was left
+     * unfinished, for example by a server crash.
      * @param now the current time on the backup storage's clock, which also sets the files'
-     *     modification times
+     * modification times
      */
     public List<String> removeAbandoned(Instant now) throws IOException {
         var removed = new ArrayList<String>();
@@ -313,7 +315,7 @@ public record BackupSeries(Path target, String vm, BackupContext context) {
         try {
             return directory.toRealPath();
         } catch (IOException _) {
-            // A VM's image need not be on this server.
+            // The directory may exist only on another server.
             return directory;
         }
     }

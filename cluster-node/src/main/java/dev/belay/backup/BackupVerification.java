@@ -48,8 +48,8 @@ public record BackupVerification(Integrity result, List<String> problems) {
             Consumer<ByteProgress> progress,
             Map<Path, Optional<String>> resultCache) {
         var problems = new ArrayList<>(findMissingOrTruncatedFiles(backup));
-        // Sort the files by disk, newest first. An incremental backup may be reading them
-        // concurrently, and it also proceeds disk by disk.
+        // Read the files disk by disk, newest image first. A concurrent incremental backup reads
+        // them in the same order.
         var files =
                 new TreeMap<Path, Checksum>(
                         Comparator.comparing(Path::getFileName)
@@ -82,10 +82,7 @@ public record BackupVerification(Integrity result, List<String> problems) {
                 problems.isEmpty() ? resultIfUndamaged : Integrity.DAMAGED, List.copyOf(problems));
     }
 
-    /**
-     * Reports missing and truncated files in the backup and its ancestors, without computing
-     * checksums.
-     */
+    /** Checks the backup and its ancestors without computing checksums. */
     public static List<String> findMissingOrTruncatedFiles(BackupDirectory backup) {
         var problems = new ArrayList<>(findOwnFileProblems(backup));
         var ancestors = BackupChain.ancestors(backup);

@@ -41,15 +41,21 @@ public final class BackupWriter {
     private final BackupDirectory unfinished;
     private final String vm;
     private final Instant createdAt = Instant.now();
+    /**
+     * The series that this backup joins, such as the VM's daily backups. Empty while the cluster is
+     * being updated from Belay 0.2.0.
+     */
     private final Optional<BackupSeries> series;
     private final List<String> removedBackups = new ArrayList<>();
+    /** Identifies this backup's series and its position in that series. */
     private Optional<BackupManifest.Origin> origin;
     private volatile Optional<BackupDirectory> parent = Optional.empty();
     private boolean unchanged;
 
     /**
-     * Creates the directory under its temporary name. The guest may be frozen during this call, so
-     * reading other backups is left to {@link #assignSequenceNumber}.
+     * Creates the directory under its temporary name. This call must be fast, because the guest may
+     * be frozen meanwhile. Reading the other backups is slow, and is left to {@link
+     * #assignSequenceNumber}.
      */
     public BackupWriter(String vm, BackupParameters parameters, Optional<BackupContext> context)
             throws IOException {
@@ -93,21 +99,23 @@ public final class BackupWriter {
         }
     }
 
-    /** Chooses the parent for an incremental backup. Call this after {@link #assignSequenceNumber}. */
+    /**
+     * Chooses the parent, which is the backup that an incremental backup builds on. Call this after
+     * {@link #assignSequenceNumber}.
+     */
     public void chooseParent() throws IOException {
         parent =
                 series.isPresent()
                         ? series.get().findParent(origin.orElseThrow(), parameters.keepCount())
                         : Optional.empty();
-        // Record the parent in the manifest now, so that another server does not prune the parent
-        // while it is being read.
+        // Record the parent in the manifest now, so that no other server prunes the parent while
+        // this backup reads it.
         unfinished.writeJson(BackupDirectory.MANIFEST_FILE, manifest(Map.of(), 0));
     }
 
     /**
-     * Verifies the parent's whole chain, and falls back to a full backup if the chain is damaged.
-     * This method may run on another thread.
-     *
+     * Verifies the parent and its ancestors, and falls back to a full backup if any of them is
+     * damaged. This method may run on another thread.
      * @return the reason for the fallback, if any
      */
     public Optional<String> verifyParent(Consumer<ByteProgress> progress) {

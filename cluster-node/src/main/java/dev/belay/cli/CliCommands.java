@@ -30,7 +30,6 @@ import picocli.CommandLine;
 public final class CliCommands {
     private CliCommands() {}
 
-    /** Returns a picocli command object for each top-level subcommand. */
     public static List<Object> all() {
         return all(name -> Optional.ofNullable(System.getenv(name)));
     }
@@ -81,7 +80,6 @@ public final class CliCommands {
             args.set(
                     1, Map.of("ls", "list", "rm", "remove").getOrDefault(args.get(1), args.get(1)));
         }
-        // Skip the screenshot command, whose -o option takes a file name.
         for (int i = 0; i < args.size() && !args.contains("screenshot"); i++) {
             if (Set.of("-o", "--output").contains(args.get(i))
                     && i + 1 < args.size()

@@ -60,8 +60,8 @@ public final class ConfigErrors {
 
     private void add(ConfigOrigin origin, String message, boolean isPermanent) {
         var originFile = origin.filename();
-        // When two settings conflict, the reported setting may still have its default value. It
-        // then has no line in the operator's file.
+        // A conflict between two settings may be reported against a default value, which has no
+        // line in the operator's file.
         boolean isDefault = origin.resource() != null;
         errors.add(
                 new ConfigError(
@@ -99,7 +99,6 @@ public final class ConfigErrors {
         return errors.isEmpty();
     }
 
-    /** Returns whether all errors may clear without a configuration change. */
     boolean areAllTransient() {
         return errors.stream().noneMatch(ConfigError::isPermanent);
     }

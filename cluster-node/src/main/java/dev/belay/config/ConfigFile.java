@@ -148,8 +148,8 @@ public record ConfigFile(
             new SettingConstraints(config, errors).check();
             var nodeListReader = new NodeListReader(config, errors);
             var nodes = nodeListReader.read();
-            // A name resolution error is transient, because it can be fixed in /etc/hosts without a
-            // configuration change.
+            // A name resolution error counts as transient, because it can be fixed without changing
+            // the configuration file, for example in /etc/hosts.
             nodes.flatMap(
                             new NameResolutionCheck(NameResolutionCheck::resolveWithTimeout)
                                     ::findProblem)
@@ -168,8 +168,8 @@ public record ConfigFile(
                         endpoint.orElseThrow());
             }
         } catch (ConfigException e) {
-            // An error that is already recorded, such as a value of the wrong type, can make later
-            // checks throw. Report the exception only if there is no such error.
+            // If an error has already been recorded, skip this exception. It may only be a
+            // consequence of that error, such as a value of the wrong type.
             if (errors.isEmpty()) {
                 errors.add(e);
             }

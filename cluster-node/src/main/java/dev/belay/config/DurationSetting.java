@@ -9,13 +9,12 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Validates a duration setting. HOCON reads a number without a unit as milliseconds. Earlier Belay
- * versions accepted such numbers, so they are rejected only if the operator cannot have meant
+ * Validates a duration setting. HOCON reads a number without a unit as milliseconds. For
+ * compatibility with earlier Belay versions, such a number is accepted if it is plausible as
  * milliseconds.
- *
  * @param minUnitlessMillis the smallest positive number that is accepted without a unit
  * @param requiresWholeSeconds whether a number without a unit must also be a multiple of 1000. This
- *     rejects 3600, which was probably meant as seconds.
+ * rejects 3600, which was probably meant as seconds.
  */
 record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
         implements SettingType {
@@ -23,7 +22,6 @@ record DurationSetting(long minUnitlessMillis, boolean requiresWholeSeconds)
             Pattern.compile("([0-9]{1,12}(?:\\.[0-9]{1,9})?)\\s*(\\p{L}*)");
     private static final String DUMMY_KEY = "span";
 
-    /** Returns a setting type for durations of a second or longer. */
     static DurationSetting typicallySeconds() {
         return new DurationSetting(1000, false);
     }

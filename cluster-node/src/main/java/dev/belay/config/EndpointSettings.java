@@ -80,7 +80,8 @@ final class EndpointSettings {
     }
 
     /**
-     * Loads a file. Failures count as transient, because the file may be created or replaced later.
+     * Loads a file. A failure is recorded as a transient error, because the file may be created or
+     * replaced before the next start.
      */
     private <T> Optional<T> loadOrRecordError(String setting, FileLoader<T> loader) {
         try {

@@ -14,7 +14,8 @@ import java.util.TreeMap;
 public record FenceAgentSettings(String program, Duration timeout, Map<String, String> options) {
     /**
      * Most agents log in to the fence device and then wait up to 20 s for the server to power off.
-     * Some wait longer. A generous timeout is harmless, because no other work waits for an agent.
+     * Some wait longer. The timeout can be generous, because the wait for the server's lease to
+     * expire continues while the agent runs.
      */
     public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(60);
 

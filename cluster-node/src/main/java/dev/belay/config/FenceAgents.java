@@ -36,10 +36,9 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
 
     /**
      * Reads the agents and collects any errors.
-     *
      * @param nodes the cluster's nodes, or empty if the node list is invalid
-     * @param hasStaticNodeList whether the configuration lists the nodes. Server names are checked
-     *     for typos only in that case, because otherwise an unknown server may join later.
+     * @param hasStaticNodeList whether the configuration lists the nodes. If true, server names are
+     * checked for typos. If false, an unknown name may belong to a server that joins later.
      */
     static FenceAgents read(
             Config config,
@@ -81,9 +80,7 @@ public record FenceAgents(Map<ServerName, FenceAgentSettings> agents, List<Strin
         }
     }
 
-    /**
-     * Finds unknown server names. They are not errors, because a server may have left the cluster.
-     */
+    /** Unknown names are not errors in themselves, because a server may have left the cluster. */
     private static List<String> findUnknownServers(ConfigObject agents, NodeDirectory nodes) {
         return agents.keySet().stream()
                 .filter(name ->

@@ -14,7 +14,8 @@ import java.util.regex.Pattern;
  */
 final class HoconTypos {
     /**
-     * These values are complete, so a {@code #} directly after them is assumed to start a comment.
+     * A {@code #} directly after one of these values is assumed to start a deliberate comment,
+     * except in a fence agent's options.
      */
     private static final Pattern NUMBER_OR_BOOLEAN =
             Pattern.compile("[0-9]+[a-z]*|true|false|on|off|yes|no");
@@ -24,12 +25,14 @@ final class HoconTypos {
 
     private static final Pattern NUMBER = Pattern.compile("[0-9.]+");
 
-    /** Quotation marks from other formats and word processors, which HOCON does not recognize. */
+    /**
+     * Quotation marks that other formats and word processors use, but that HOCON does not
+     * recognize.
+     */
     private static final String OPENING_QUOTES = "'‘“„«";
 
     private static final String CLOSING_QUOTES = "'’”“»";
 
-    /** The character that Java substitutes for invalid UTF-8. */
     private static final char REPLACEMENT_CHARACTER = '\uFFFD';
 
     /**
@@ -46,6 +49,7 @@ final class HoconTypos {
     private final ConfigErrors silentErrors = new ConfigErrors("");
     private final ConfigErrors syntaxErrors = new ConfigErrors("");
     private final Deque<OpenBracket> openBrackets = new ArrayDeque<>();
+    /** The words and quoted strings of the key or value that is being read. */
     private final List<Token> pendingTokens = new ArrayList<>();
     private String key = "";
     private boolean isAfterSeparator;
@@ -86,8 +90,8 @@ final class HoconTypos {
             }
         }
         endEntry();
-        // An accidental comment or unclosed string swallows the braces on the rest of its line, so
-        // report an unclosed bracket only if there is no other error.
+        // Report an unclosed bracket only if there is no other error. An accidental comment or an
+        // unclosed string may have hidden the closing bracket.
         if (!openBrackets.isEmpty() && syntaxErrors.isEmpty() && silentErrors.isEmpty()) {
             syntaxErrors.add(
                     openBrackets.peek().line(),

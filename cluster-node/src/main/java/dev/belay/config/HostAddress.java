@@ -32,7 +32,10 @@ public final class HostAddress {
         return parseIp(address).isPresent();
     }
 
-    /** Encloses an IPv6 address in brackets, so that a port can be appended. */
+    /**
+     * Encloses an IPv6 address in brackets, so that a port can be appended. Other addresses are
+     * returned unchanged.
+     */
     public static String withBrackets(String address) {
         return address.contains(":") && !address.startsWith("[") ? "[" + address + "]" : address;
     }

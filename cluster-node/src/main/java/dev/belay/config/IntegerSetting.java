@@ -3,7 +3,10 @@ package dev.belay.config;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
-/** Validates an integer within a range. HOCON itself would silently truncate a fraction. */
+/**
+ * Checks that a setting is an integer within a range. Without this check, HOCON would silently
+ * truncate a fraction.
+ */
 record IntegerSetting(long min, long max) implements SettingType {
     private static final Pattern INTEGER = Pattern.compile("-?[0-9]{1,18}");
     private static final Pattern WITH_THOUSANDS_SEPARATORS =

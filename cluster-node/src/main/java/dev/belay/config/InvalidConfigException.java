@@ -27,7 +27,10 @@ public final class InvalidConfigException extends RuntimeException {
         return errors;
     }
 
-    /** Returns whether all errors may clear without a configuration change. */
+    /**
+     * Returns whether a retry may succeed without a configuration change, for example once a
+     * missing file appears.
+     */
     public boolean isTransient() {
         return isTransient;
     }

@@ -23,8 +23,6 @@ record KeyCheck(Config config, ConfigErrors errors) {
     /**
      * Rejects keys outside {@code belay { }}, where they would have no effect. A key is exempt if
      * it configures a library or is used in a substitution.
-     *
-     * @param fileContent the content of the configuration file
      */
     void checkTopLevelKeys(String fileContent) {
         for (var entry : config.root().entrySet()) {
@@ -38,9 +36,9 @@ record KeyCheck(Config config, ConfigErrors errors) {
     }
 
     /**
-     * Returns whether a library defines the key. The libraries' reference configuration also
-     * includes system properties such as {@code http.proxyHost}, so the names of Belay's own
-     * setting groups, such as {@code http}, must be excluded.
+     * Returns whether a library defines the key. Returns false for the name of a Belay settings
+     * group, such as {@code http}. Otherwise, the system property {@code http.proxyHost} would make
+     * {@code http} look like a library's key.
      */
     private static boolean isLibraryKey(String key) {
         return !KnownKeys.isGroup(key) && ConfigFactory.defaultReference().root().containsKey(key);

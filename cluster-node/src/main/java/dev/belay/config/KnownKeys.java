@@ -13,7 +13,11 @@ import java.util.stream.Stream;
 
 /**
  * Maps each of Belay's settings to its type. The keys omit the leading "belay.". The settings are
- * documented in belay-defaults.conf.
+ * documented in belay-defaults.conf. In the keys, "leash" is the watchdog, "lifeline" is a liveness
+ * port, "detour" is uplink failover, and "calm" is failover damping.
+ *
+ * <p>A duration without a unit is read as milliseconds. To detect a forgotten unit, each {@link
+ * DurationSetting} declares an expected magnitude.
  */
 final class KnownKeys {
     /** Settings that are lists, or maps with arbitrary keys. Each is validated where it is read. */

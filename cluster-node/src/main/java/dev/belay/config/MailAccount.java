@@ -23,9 +23,8 @@ public record MailAccount(
         List<String> to) {
     private static final String PREFIX = "belay.alerts.mail.";
 
-    /** The encryption mode of the SMTP connection. */
     public enum Tls {
-        /** Upgrades to TLS after the greeting. No mail is sent if the upgrade fails. */
+        /** Connects unencrypted and then upgrades to TLS. No mail is sent if the upgrade fails. */
         STARTTLS(587),
         /** Uses TLS from the start of the connection. */
         ON(465),
@@ -42,7 +41,10 @@ public record MailAccount(
         to = List.copyOf(to);
     }
 
-    /** Returns the account, or empty if no recipient is configured. */
+    /**
+     * Returns the account, or empty if no recipient is configured. The sender defaults to the login
+     * name if that is a mail address, and otherwise to the first recipient.
+     */
     public static Optional<MailAccount> of(Config config) {
         if (setting(config, "to").isEmpty()) {
             return Optional.empty();

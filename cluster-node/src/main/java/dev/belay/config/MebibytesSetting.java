@@ -5,8 +5,8 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Validates a memory size, which must be a plain number of MiB. Operators may write {@code 16G}
- * instead, because VM definitions allow that. The error message then suggests the equivalent
+ * Validates a memory size, which must be a plain number of MiB. Operators might write {@code 16G}
+ * by mistake, because VM definitions allow units. The error message then suggests the equivalent
  * number.
  */
 final class MebibytesSetting implements SettingType {

@@ -11,10 +11,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 
 /**
- * Reports an error if this node's host name resolves to a loopback address, which other nodes
+ * Reports an error if this node's host name resolves to a loopback address, which other machines
  * cannot reach. The mistake is common, because Debian's installer maps the host name to 127.0.1.1
- * in /etc/hosts.
- *
+ * in /etc/hosts. A cluster in which all nodes use loopback addresses is accepted.
  * @param lookup resolves a name; returns empty if the name is unknown or the lookup times out
  */
 record NameResolutionCheck(Function<String, Optional<InetAddress>> lookup) {

@@ -20,16 +20,17 @@ import java.util.Optional;
 import java.util.function.Function;
 
 /**
- * Reads the cluster's nodes and identifies the local node. The nodes come from the static list
- * {@code belay.cluster.nodes}, which is the same on all nodes, or from {@link SavedMembers}.
+ * Reads the list of cluster nodes and identifies the local node. The list comes either from the
+ * setting {@code belay.cluster.nodes}, which is the same on all nodes, or from {@link
+ * SavedMembers}. Errors that belong to no particular line are reported with line number 0.
  */
 record NodeListReader(Config config, ConfigErrors errors) {
     private static final String NODES_KEY = "belay.cluster.nodes";
     private static final String NODE_NAME_KEY = "belay.node.name";
 
     /**
-     * Every node must monitor all other nodes, and monitored-by-nr-of-members in
-     * belay-defaults.conf limits how many that can be.
+     * Every node must monitor all other nodes, so this limit must not exceed Pekko's {@code
+     * monitored-by-nr-of-members} in belay-defaults.conf.
      */
     private static final int MAX_NODES = 100;
 
@@ -81,7 +82,10 @@ record NodeListReader(Config config, ConfigErrors errors) {
                 new NodeDirectory(saved.self(), SavedMembers.toNodes(saved.nodes(), port())));
     }
 
-    /** Returns the nodes, or collects the errors and returns empty. */
+    /**
+     * Returns the nodes. If the list is invalid, this method adds the problems to {@code errors}
+     * and returns empty.
+     */
     Optional<NodeDirectory> read() {
         var saved = savedMembers();
         if (saved.isPresent()) {

@@ -30,6 +30,9 @@ import java.util.stream.Stream;
 /**
  * Provides typed access to a node's validated configuration. Methods that take a key expect it
  * without the leading "belay.".
+ *
+ * <p>Some keys use other terms than the code: "leash" is the watchdog, "lifeline" is a liveness
+ * port, and "proofs" are cached preflight results.
  */
 public final class NodeSettings {
     private static final int MIB = 1024 * 1024;
@@ -59,6 +62,7 @@ public final class NodeSettings {
         return new NodeSettings(ConfigFile.standaloneDefaults());
     }
 
+    /** Returns the list of the cluster's nodes, not a file system directory. */
     public NodeDirectory nodeDirectory() {
         return file.nodeDirectory();
     }
@@ -104,6 +108,7 @@ public final class NodeSettings {
         }
     }
 
+    /** Returns the memory available to VMs. The default leaves 1 GiB to the host. */
     public int vmMemoryCapacityMiB() {
         int configured = config.getInt("belay.server.memory-mib");
         if (configured > 0) {
@@ -113,9 +118,10 @@ public final class NodeSettings {
                 (com.sun.management.OperatingSystemMXBean)
                         ManagementFactory.getOperatingSystemMXBean();
         long osMemoryMiB = os.getTotalMemorySize() / MIB;
-        // On Xen, the OS reports only the memory of the control domain (dom0). If that is less than
-        // half of the host's memory, assume that dom0_mem limits it, so guests get the remainder.
-        // Otherwise dom0 gives up memory on demand, so guests can use all of it.
+        // On Xen, the OS reports only the memory of the control domain (dom0). If dom0 has less
+        // than half of the host's memory, assume that dom0_mem fixes its size, so guests get the
+        // remainder. A larger dom0 is assumed to shrink on demand, so guests can use all of the
+        // host's memory.
         long usableMiB =
                 XenHost.totalMemoryMiB()
                         .map(hostMiB -> osMemoryMiB < hostMiB / 2 ? hostMiB - osMemoryMiB : hostMiB)
@@ -193,9 +199,10 @@ public final class NodeSettings {
     }
 
     /**
-     * Returns how long each of the two replicas of a lockstep VM waits for a heartbeat from its
-     * peer. A replica permits its peer to run for only one lease duration at a time, so this
-     * timeout must be much shorter than a lease.
+     * Returns how long a lockstep primary and its secondary wait for each other's heartbeats. The
+     * two replicas grant each other permission to run for one lease duration at a time. This
+     * timeout must be much shorter, so that a lost peer is detected well before that permission
+     * expires.
      */
     public Duration lockstepHeartbeatTimeout() {
         return duration("lockstep.silence");
@@ -306,8 +313,8 @@ public final class NodeSettings {
 
     /**
      * Returns the Pekko configuration, including this node's address and roles. Pekko's large
-     * reference configuration is loaded only here, so that it does not delay the first lease
-     * renewal.
+     * reference configuration is not loaded until this call. Loading it earlier would delay the
+     * first lease renewal.
      */
     public Config pekkoConfig() {
         var roles = new ArrayList<String>(List.of(self().role().name().toLowerCase(Locale.ROOT)));

@@ -11,14 +11,19 @@ import java.util.Set;
 /** Checks that the settings are consistent with each other. */
 record SettingConstraints(Config config, ConfigErrors errors) {
     /**
-     * A disk mirror is polled four times per timeout, so this keeps the polls at least 10 ms apart.
+     * A disk mirror is polled four times per timeout, so this minimum keeps the polls at least 10
+     * ms apart.
      */
     private static final Duration MIN_MIRROR_HEARTBEAT_TIMEOUT = Duration.ofMillis(40);
 
-    /** The directories that a node creates in its data directory. */
+    /**
+     * Subdirectories of the data directory that must not contain the disks directory, because the
+     * node may use them itself. Disk copies are stored in "legs".
+     */
     private static final Set<String> RESERVED_DIRECTORIES =
             Set.of("journal", "epochs", "proofs", "legs", "ephemeral", "trial", "tunnel");
 
+    /** The "lifeline" ports are used for liveness checks. */
     private static final List<String> PORT_KEYS =
             List.of(
                     "belay.cluster.port",
@@ -43,7 +48,8 @@ record SettingConstraints(Config config, ConfigErrors errors) {
         try {
             check.run();
         } catch (ConfigException _) {
-            // The check read an invalid value, which KeyCheck reports.
+            // Skip this check, because one of its settings is invalid. KeyCheck reports that
+            // setting.
         }
     }
 
@@ -129,9 +135,9 @@ record SettingConstraints(Config config, ConfigErrors errors) {
     }
 
     /**
-     * Checks the heartbeat timeouts. Each of the two replicas of a lockstep VM permits its peer to
-     * run for only one lease duration at a time. It must therefore detect missing heartbeats long
-     * before that time is up.
+     * Checks the heartbeat timeouts, which the configuration calls "silence". A lockstep replica
+     * permits its peer to run for only one lease duration at a time. The lockstep timeout must be
+     * well below that duration, so that a lost replica is detected before the permission expires.
      */
     private void checkHeartbeatTimeouts() {
         var leaseDuration = validatedDuration("belay.lease.duration");

@@ -76,8 +76,8 @@ interface SettingType {
     }
 
     /**
-     * Rejects a known QEMU value that contains uppercase letters, because QEMU is case-sensitive.
-     * The regex defines the known values. All other values are accepted.
+     * Rejects a known QEMU value that is written with uppercase letters, because QEMU recognizes
+     * only the lowercase form. All other values are accepted.
      */
     static SettingType requiringLowerCaseFor(String knownValuesRegex) {
         var knownValues = Pattern.compile(knownValuesRegex, Pattern.CASE_INSENSITIVE);

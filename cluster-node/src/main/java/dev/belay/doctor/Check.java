@@ -10,7 +10,6 @@ interface Check {
     /** Runs the check. This method may block, and is interrupted on timeout. */
     List<Finding> run();
 
-    /** Returns the finding to report if the check times out. */
     default Finding timeoutFinding() {
         return Finding.unknown(
                 subject(),

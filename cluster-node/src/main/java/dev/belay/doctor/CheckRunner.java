@@ -43,7 +43,7 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
             var timedOut = pendingChecks(results);
             var findings = new ArrayList<Finding>();
             results.forEach((check, result) -> {
-                // A check that completed just after the deadline still counts as timed out.
+                // A check that completed just after the deadline counts as timed out too.
                 if (!timedOut.contains(check)) {
                     findings.addAll(result.join());
                 }
@@ -103,7 +103,6 @@ record CheckRunner(Duration progressInterval, int maxIntervals) {
                 "Try again when the load is lower. Use top to find the cause.");
     }
 
-    /** Runs a check and converts an exception into a finding. */
     private static List<Finding> runSafely(Check check) {
         try {
             return check.run();

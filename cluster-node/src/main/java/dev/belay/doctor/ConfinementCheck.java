@@ -65,7 +65,7 @@ record ConfinementCheck(QemuSettings settings) implements Check {
     private List<String> unconfinedVms() {
         return ReplicaFiles.listAll(settings.runDir()).stream()
 
-                // libvirt confines its own VMs.
+                // Skip libvirt VMs, because libvirt confines them itself.
                 .filter(files -> !LibvirtGuest.mayHaveDomain(settings.runDir(), files.vm()))
                 .filter(files ->
                         Stream.of(Role.values()).anyMatch(role -> runsUnconfined(files, role)))
@@ -74,6 +74,10 @@ record ConfinementCheck(QemuSettings settings) implements Check {
                 .toList();
     }
 
+    /**
+     * Returns whether the process is unconfined and alive. The PID is read from the status file of
+     * the watchdog that started the process.
+     */
     private static boolean runsUnconfined(ReplicaFiles files, Role role) {
         return !files.accessGrants(role).isConfined()
                 && WatchdogStatus.read(files.watchdogStatus(role))

@@ -19,7 +19,7 @@ import java.util.Optional;
 final class DiskCheck implements Check {
     private static final String SUBJECT = "disk";
 
-    /** A node refuses to start if its free space is below this limit. */
+    /** With less free space than this, a voter does not start its Raft log. */
     private static final long MIN_FREE_BYTES = 16L << 20;
 
     private static final long RECOMMENDED_FREE_BYTES = 1L << 30;
@@ -89,8 +89,8 @@ final class DiskCheck implements Check {
     }
 
     /**
-     * Reports an unmounted disk. Mounting it later would hide any data written there in the
-     * meantime.
+     * Reports a disk that is not mounted. Data written to its mount point now would be hidden once
+     * the disk is mounted.
      */
     static Finding notMountedFinding(Path directory, Path mount) {
         return Finding.broken(
@@ -137,8 +137,8 @@ final class DiskCheck implements Check {
     private static Optional<Duration> measureWriteLatency(Path directory) {
         try {
             var file = Files.createTempFile(directory, "belay-doctor", null);
-            // On a slow disk, the JVM may exit during the write, so the finally block may never
-            // run.
+            // On a slow disk, the check may time out and the JVM may exit during the write, without
+            // running the finally block.
             file.toFile().deleteOnExit();
             try {
                 return Optional.of(JournalDiskLatency.measureFsync(file));
@@ -150,6 +150,9 @@ final class DiskCheck implements Check {
         }
     }
 
+    /**
+     * Rates a measurement. The verdict {@code POOR} means degraded, and {@code BAD} means broken.
+     */
     static Finding evaluate(Measurement measurement, boolean isRoot) {
         var subject = SUBJECT + " " + measurement.directory();
         if (measurement.freeBytes() < MIN_FREE_BYTES) {

@@ -33,7 +33,10 @@ import picocli.CommandLine.Spec;
             "Exit code: 1 if any check reports 'bad'."
         })
 public final class DoctorCommand implements Callable<Integer> {
-    /** Allows the checks 8 s, so that the command finishes within 10 s including JVM startup. */
+    /**
+     * Reports the pending checks every 2 s and gives up after 8 s, so that the command normally
+     * finishes within 10 s including JVM startup. A check with its own timeout can extend the wait.
+     */
     private static final CheckRunner RUNNER = new CheckRunner(Duration.ofSeconds(2), 4);
 
     @Spec private CommandSpec spec;

@@ -31,11 +31,12 @@ record DoctorContext(
 
     /**
      * The node's ports. All except the HTTP port are bound to its cluster address.
-     *
      * @param journal the port of the Raft log
-     * @param liveness the port that shows other nodes that this node's process is alive
+     * @param liveness the port on which other nodes check that the node process is alive
+     * ("lifeline" in the settings)
      * @param replicaLiveness the equivalent for VM processes; open only while VMs run
      * @param uplinkFailover the UDP port that tunnels VM traffic when a client-facing NIC fails
+     * ("detour" in the settings)
      */
     record Ports(
             int cluster,
@@ -55,11 +56,7 @@ record DoctorContext(
         }
     }
 
-    /**
-     * Reads the configuration. Uses the defaults if the file is missing, unreadable or invalid.
-     *
-     * @param isUserSpecified whether the user specified the file on the command line
-     */
+    /** Reads the configuration. Uses the defaults if the file is missing, unreadable or invalid. */
     static DoctorContext read(Path file, boolean isUserSpecified) {
         if (Files.notExists(file)) {
             var description =

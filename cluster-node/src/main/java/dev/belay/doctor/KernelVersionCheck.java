@@ -12,8 +12,8 @@ final class KernelVersionCheck implements Check {
     private static final int MIN_VERSION = 4_05;
 
     /**
-     * Linux 6.1 can move the memory of a VM's standby replica to huge pages in advance, which
-     * speeds up lockstep failover.
+     * Linux 6.1 can move the memory of a lockstep secondary to huge pages in advance, which speeds
+     * up a takeover.
      */
     private static final int RECOMMENDED_VERSION = 6_01;
 

@@ -18,6 +18,7 @@ record LibvirtCheck(String server) implements Check {
         return "libvirt";
     }
 
+    /** Each adopted VM is recorded on this server as a {@link DomainClaim}. */
     @Override
     public List<Finding> run() {
         var adoptedVms = DomainClaim.readAll();

@@ -24,7 +24,10 @@ final class LocalNodeCheck implements Check {
         /** The request failed, or the response is not JSON. */
         record Failure(String reason) implements QueryResult {}
 
-        /** The API requires a token or a trusted certificate. */
+        /**
+         * The API requires a token, or is configured for HTTPS. An HTTPS API is not contacted, so
+         * the node may not be running.
+         */
         record CredentialsRequired() implements QueryResult {}
 
         /**
@@ -66,7 +69,10 @@ final class LocalNodeCheck implements Check {
         return evaluate(queryOnce());
     }
 
-    /** Returns true unless the connection to the node's API was refused. */
+    /**
+     * Returns false if the connection to the node's API was refused. Always returns true for an
+     * HTTPS API, which is not contacted.
+     */
     boolean isRunning() {
         return !(queryOnce() instanceof QueryResult.NotRunning);
     }
@@ -81,7 +87,7 @@ final class LocalNodeCheck implements Check {
                 : Optional.empty();
     }
 
-    /** Queries the node only once, because several checks use the result. */
+    /** Caches the result, because several checks use it. */
     private synchronized QueryResult queryOnce() {
         var result = cachedResult;
         if (result == null) {

@@ -149,8 +149,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
     }
 
     /**
-     * Returns whether the command line is that of a Belay node or of a VM process. A VM process has
-     * its runtime directory in at least one argument.
+     * Returns whether the command line belongs to a Belay node or a VM process. A VM process is
+     * recognized by an argument that contains its runtime directory.
      */
     private static boolean isBelayProcess(List<String> arguments) {
         return arguments.contains("dev.belay.Main")
@@ -158,7 +158,6 @@ record LocalPortCheck(DoctorContext context) implements Check {
                         .anyMatch(argument -> VM_RUNTIME_PATH.matcher(argument).find());
     }
 
-    /** Looks up the command-line arguments of a process. */
     interface ProcessTable {
         List<String> arguments(long pid);
     }
@@ -203,8 +202,8 @@ record LocalPortCheck(DoctorContext context) implements Check {
                 if (conflict.owners().stream().anyMatch(Owner::isBelay)) {
                     isAnyPortUsedByBelay = true;
                 } else if (!conflict.owners().isEmpty() || !requiredPort.protocol().equals("udp")) {
-                    // UDP ports without an owning process are skipped. Belay's tunnels use such
-                    // ports, which the kernel owns.
+                    // Do not report a UDP port that has no owning process. It may belong to one of
+                    // Belay's tunnels, whose ports the kernel owns.
                     findings.add(portInUseFinding(requiredPort, conflict.owners(), isRoot));
                 }
             }

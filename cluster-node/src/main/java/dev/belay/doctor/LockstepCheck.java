@@ -8,9 +8,8 @@ import java.util.Optional;
 import java.util.function.Supplier;
 
 /**
- * Reports whether this server has passed the self-test for lockstep (running a VM on two servers
- * with QEMU COLO). This check only reads an earlier result.
- *
+ * Reports whether this server has passed the lockstep self-test. This check only reads the result
+ * and never runs the self-test.
  * @param localNodeStatus supplies the local node's status from the API, if the node is running
  */
 record LockstepCheck(QemuInstallation qemuInstallation, Supplier<Optional<JsonNode>> localNodeStatus)

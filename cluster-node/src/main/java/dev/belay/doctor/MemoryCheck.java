@@ -3,7 +3,10 @@ package dev.belay.doctor;
 import java.lang.management.ManagementFactory;
 import java.util.List;
 
-/** Checks that the memory configured for VMs is sufficient and does not exceed physical memory. */
+/**
+ * Checks that the memory configured for VMs is sufficient and does not exceed the total memory that
+ * the operating system reports.
+ */
 record MemoryCheck(long memoryForVmsMiB) implements Check {
     private static final String SUBJECT = "memory";
     private static final int MIB = 1024 * 1024;

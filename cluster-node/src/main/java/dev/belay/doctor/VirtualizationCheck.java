@@ -94,8 +94,8 @@ record VirtualizationCheck(QemuSettings qemu, Optional<String> settingThatRequir
     }
 
     /**
-     * Warns if this machine is itself a VM. Its host can pause it, and it cannot measure such a
-     * pause.
+     * Warns if this machine is itself a VM. The host can pause such a machine, and the machine
+     * cannot measure how long the pause lasted.
      */
     static Optional<Finding> nestedVirtualizationWarning(Set<String> cpuFlags) {
         return cpuFlags.contains(HYPERVISOR_FLAG)

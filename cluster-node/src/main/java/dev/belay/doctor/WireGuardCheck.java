@@ -7,8 +7,7 @@ import java.util.List;
 /**
  * Checks whether this machine can encrypt cluster traffic. Warns if only the slower userspace
  * implementation of WireGuard is available.
- *
- * @param program the value of {@code belay.tunnel.program}
+ * @param program the userspace implementation, as configured in {@code belay.tunnel.program}
  */
 record WireGuardCheck(String program) implements Check {
     private static final String SUBJECT = "encryption";

@@ -9,8 +9,9 @@ import java.util.Optional;
  * Tests a fence agent, the external program that powers off a failed server. The test runs the
  * read-only {@code status} action, so that login problems are detected before the agent is needed.
  *
- * <p>A custom script might ignore the action and always cut the power. An agent is therefore tested
- * only if it is bundled with Belay, or if it is a standard agent that supports {@code status}.
+ * <p>An agent is tested only if it is bundled with Belay, or if it is a standard agent that
+ * supports {@code status}. Testing a custom script is unsafe, because the script might ignore the
+ * action and cut the power.
  */
 public final class FenceAgentCheck {
     private static final int EXIT_POWERED_ON = 0;
@@ -45,8 +46,8 @@ public final class FenceAgentCheck {
     }
 
     /**
-     * Tests the agent. This method blocks. It may run the agent twice, each time with the full
-     * timeout.
+     * Tests the agent. This method blocks. It may run the agent twice, for its metadata and for the
+     * status, each time with the full timeout.
      */
     public Result test(FenceAgentSettings agent, Duration timeout) throws InterruptedException {
         var program = agent.program();

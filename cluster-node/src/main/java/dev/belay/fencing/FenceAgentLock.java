@@ -4,22 +4,20 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Lets a power-off command preempt a routine check of the fence agents (the programs that power off
- * failed servers). The two must not overlap, because many fence devices allow only one login at a
- * time.
+ * failed servers), because many fence devices allow only one login at a time. The power-off
+ * interrupts the check, but does not wait for the check to end. All fields are guarded by {@code
+ * this}.
  */
 public final class FenceAgentLock {
-    /** Guarded by this. */
     private int activePowerOffs;
 
-    /** Guarded by this. */
     private @Nullable Thread checkThread;
 
-    /** Whether a power-off command interrupted the current check. Guarded by this. */
     private boolean preempted;
 
     /**
-     * Begins a check, or returns false if a power-off is in progress. The calling thread may be
-     * interrupted until it calls {@link #endCheck}.
+     * Begins a check, or returns false if a power-off is in progress. A later power-off interrupts
+     * the calling thread, unless the thread has already called {@link #endCheck}.
      */
     synchronized boolean tryBeginCheck() {
         if (activePowerOffs > 0) {

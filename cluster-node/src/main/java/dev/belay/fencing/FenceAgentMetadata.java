@@ -45,7 +45,8 @@ public final class FenceAgentMetadata {
     }
 
     /**
-     * Keyed by program. The value is empty if the program has no metadata. Timeouts are not cached.
+     * Keyed by program. The value is empty if the program has no metadata. Nothing is cached if the
+     * program times out.
      */
     private final ConcurrentMap<String, Optional<Descriptor>> cache = new ConcurrentHashMap<>();
 
@@ -57,9 +58,8 @@ public final class FenceAgentMetadata {
     }
 
     /**
-     * Returns why the program cannot be trusted, or empty if it can. A program without metadata is
-     * assumed to be the operator's own script and is trusted.
-     *
+     * Returns why the program cannot be trusted, or empty if no reason is known. A program that
+     * prints no metadata, or times out, is assumed to be the operator's own script and is trusted.
      * @throws IOException if the program cannot be started
      */
     Optional<String> rejectionReason(String program, Duration timeout)
@@ -83,7 +83,6 @@ public final class FenceAgentMetadata {
                                 + " has no 'reboot' action, so it only disconnects storage or a network port and leaves the server running. Use an agent that cuts the power");
     }
 
-    /** Returns the cached metadata, or runs the program to obtain it. */
     Optional<Descriptor> fetch(String program, Duration timeout)
             throws IOException, InterruptedException {
         var cached = cache.get(program);

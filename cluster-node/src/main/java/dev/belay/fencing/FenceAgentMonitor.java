@@ -14,10 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tests this node's fence agents shortly after startup and then hourly. A fence agent is an
+ * Checks this node's fence agents shortly after startup and then hourly. A fence agent is an
  * external program that powers off a failed server.
  *
- * <p>Many fence devices allow only one login at a time. The agents are therefore tested
+ * <p>Many fence devices allow only one login at a time. The agents are therefore checked
  * sequentially, each node has its own time slot within the hour, and power-off commands take
  * priority.
  */
@@ -25,13 +25,14 @@ public final class FenceAgentMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(FenceAgentMonitor.class);
 
     /**
-     * Each test starts a Python interpreter, which should not slow down the node while it joins the
-     * cluster.
+     * Gives the node time to join the cluster first. Each check starts a Python interpreter, which
+     * would slow down the join.
      */
     private static final Duration INITIAL_DELAY = Duration.ofSeconds(10);
 
     /**
-     * Multiplied by the node's index, so that nodes do not run their first tests at the same time.
+     * This delay is multiplied by the node's index, so that nodes do not run their first checks at
+     * the same time.
      */
     private static final Duration STAGGER_DELAY = Duration.ofSeconds(30);
 
@@ -98,8 +99,9 @@ public final class FenceAgentMonitor implements AutoCloseable {
     }
 
     /**
-     * Tests the agents of the other servers. A node never powers off its own server, and often
-     * cannot reach its own fence device.
+     * Checks the agents of the other servers. The local server's agent is skipped, because a node
+     * never powers itself off and often cannot reach its own fence device. A power-off command
+     * preempts a running check by interrupting this thread.
      */
     void checkAll() throws InterruptedException {
         for (var agent : agents.entrySet()) {
@@ -147,7 +149,6 @@ public final class FenceAgentMonitor implements AutoCloseable {
         }
     }
 
-    /** Returns the error, if any, from the latest test of the server's fence agent. */
     public Optional<String> lastError(ServerName server) {
         return Optional.ofNullable(errorsByServer.get(server.value()))
                 .filter(error -> !error.isEmpty());

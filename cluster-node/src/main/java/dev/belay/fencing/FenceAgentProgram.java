@@ -20,21 +20,25 @@ public final class FenceAgentProgram implements FenceAgent {
 
     /**
      * The name prefix of standard agents, which all support the {@code metadata} action. A custom
-     * script might cut the power for any action, so its metadata is requested only after the server
-     * is off.
+     * script might ignore the action argument and always cut the power. A program without this
+     * prefix is therefore asked for its metadata only after the server is off.
      */
     private static final String STANDARD_PREFIX = "fence_";
 
-    /** Printing metadata is fast, but a custom program that lacks the action may hang. */
+    /**
+     * Printing metadata is quick. The timeout is short because a custom program without the {@code
+     * metadata} action may hang.
+     */
     private static final Duration METADATA_TIMEOUT = Duration.ofSeconds(5);
 
     private final Map<ServerName, FenceAgentSettings> agents;
+    /** Rejects programs whose metadata shows that they are unsuitable for power fencing. */
     private final FenceAgentMetadata metadata;
     private final FenceAgentLock lock;
 
     /**
-     * If an agent reports "off" while its server is responding, the agent controls the wrong
-     * machine.
+     * The servers that were visibly running when their agent reported "off". Such an agent controls
+     * the wrong machine.
      */
     private final Set<ServerName> serversWithMisconfiguredAgent = ConcurrentHashMap.newKeySet();
 

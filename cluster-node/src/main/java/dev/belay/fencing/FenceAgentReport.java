@@ -12,8 +12,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Stores the latest test results of a node's fence agents, the programs that power off failed
- * servers. {@code belay doctor} reads these results instead of running its own tests, because many
- * fence devices allow only one login at a time.
+ * servers. While the node is running, {@code belay doctor} reads these results instead of running
+ * its own tests, because many fence devices allow only one login at a time.
  */
 public final class FenceAgentReport {
     private static final Logger LOG = LoggerFactory.getLogger(FenceAgentReport.class);
@@ -25,7 +25,7 @@ public final class FenceAgentReport {
         this.file = dataDir.resolve(FILE_NAME);
     }
 
-    /** Saves the test results. An empty error means that the server's agent works. */
+    /** Saves the test results. A server whose agent works maps to an empty string. */
     void write(Map<String, String> errorsByServer) {
         var properties = new Properties();
         properties.putAll(errorsByServer);

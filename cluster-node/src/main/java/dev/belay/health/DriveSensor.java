@@ -56,8 +56,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     private Component checkDrive(JsonNode drive) {
         var name = drive.path("name").asText();
         var scannedType = drive.path("type").asText();
-        // A scan does not open the drives, so it lists SATA drives as "scsi" too. With "auto",
-        // smartctl detects the real type.
+        // A scan does not open the drives, and cannot tell SATA from SCSI. It lists both types as
+        // "scsi". With "auto", smartctl detects the real type.
         var deviceType = scannedType.equals("scsi") ? "auto" : scannedType;
         return parse(
                 name,
@@ -98,8 +98,8 @@ public record DriveSensor(Function<List<String>, String> commandRunner) implemen
     }
 
     /**
-     * Runs smartctl and parses its output. The exit status is ignored, because it is a bit mask of
-     * findings.
+     * Runs smartctl and parses its output. The exit status is ignored, because smartctl also exits
+     * with a nonzero status when it finds a drive problem.
      */
     private JsonNode runSmartctl(String... options) {
         var command = new ArrayList<>(List.of("smartctl", "--json"));

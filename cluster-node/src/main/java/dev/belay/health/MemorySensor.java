@@ -84,6 +84,7 @@ public final class MemorySensor implements Sensor {
                 : new Component(Kind.MEMORY, name, Health.HEALTHY, "");
     }
 
+    /** Records the counter's value, and returns its increase over the last 24 hours. */
     private long updateDailyCount(String name, long totalErrors) {
         var counts = countHistory.computeIfAbsent(name, _ -> new ArrayDeque<>());
         if (!counts.isEmpty() && counts.getLast() > totalErrors) {

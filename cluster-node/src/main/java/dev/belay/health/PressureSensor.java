@@ -19,7 +19,7 @@ public final class PressureSensor implements Sensor {
     private static final Pattern ALL_TASKS_STALLED_LINE =
             Pattern.compile("^full .*\\bavg300=([0-9]{1,3}\\.[0-9]{1,2})\\b");
 
-    /** Lower values are normal on a busy server. */
+    /** The threshold is high because some stalling is normal on a busy server. */
     private static final double DEGRADED_STALL_PERCENT = 80;
 
     private final Path directory;

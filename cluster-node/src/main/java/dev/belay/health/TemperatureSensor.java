@@ -14,8 +14,8 @@ import java.util.Set;
 
 /**
  * Compares the temperatures of CPUs, memory and drives with the limits that these devices report.
- * Other mainboard inputs are ignored, because they are often unconnected and return arbitrary
- * values.
+ * The mainboard's own temperature inputs are ignored, because they are often unconnected and return
+ * arbitrary values.
  */
 public final class TemperatureSensor implements Sensor {
     private static final Set<String> SUPPORTED_CHIPS =
@@ -29,7 +29,7 @@ public final class TemperatureSensor implements Sensor {
             Set.of("coretemp", "k10temp", "zenpower", "jc42", "spd5118");
 
     /**
-     * A limit below this value is ignored, because devices without a real limit report arbitrary
+     * A limit outside this range is ignored, because devices without a real limit report arbitrary
      * values.
      */
     private static final long MIN_LIMIT_MILLIDEGREES = 40_000;
@@ -133,8 +133,8 @@ public final class TemperatureSensor implements Sensor {
     }
 
     /**
-     * Returns a name based on the chip's device, because the kernel renumbers the chips at every
-     * boot.
+     * Returns a name based on the chip's device. The chip's own number is unsuitable, because it
+     * can change at every boot.
      */
     private static String stableName(Path chipDir) {
         var chipType = KernelFiles.readText(chipDir.resolve("name")).orElse("");

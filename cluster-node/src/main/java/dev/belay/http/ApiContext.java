@@ -26,6 +26,9 @@ public record ApiContext(
         return Responses.json(200, value, Responses.freshnessHeader(reader.isCaughtUp()));
     }
 
+    /**
+     * Returns the state of an entity that exists once per cluster, such as the list of accounts.
+     */
     public <S> S state(Singleton<?, ?, S> singleton) {
         return reader.state(singleton);
     }

@@ -24,8 +24,8 @@ public record ApiLimits(
     private static final int MAX_VMS = 5000;
 
     /**
-     * Twice the request timeout must stay below the HTTP server's timeout, because creating a VM
-     * takes two cluster requests.
+     * Keep {@code requestTimeout} below half of the HTTP server's timeout, because the HTTP request
+     * that creates a VM waits for two cluster replies in a row.
      */
     public static final ApiLimits DEFAULT =
             new ApiLimits(

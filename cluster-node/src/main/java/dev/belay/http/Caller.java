@@ -18,14 +18,13 @@ import org.apache.pekko.http.javadsl.model.AttributeKey;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * The sender of an API request, with the sender's permissions.
- *
+ * The sender of an API request.
  * @param name the name that appears in audit events
- * @param isUnrestricted whether permission checks are skipped, as they are for the local root user and on a
- *     node that requires no authentication
+ * @param isUnrestricted whether permission checks are skipped, as they are for the local root user
+ * and on a node that requires no authentication
  * @param address the address of the client machine
  * @param authMethod the login or token that authenticated the caller; empty if no credentials were
- *     needed
+ * needed
  * @param expiresAt when those credentials expire
  */
 public record Caller(
@@ -37,13 +36,16 @@ public record Caller(
         Optional<Instant> expiresAt) {
     private static final AttributeKey<Caller> KEY = AttributeKey.create("caller", Caller.class);
 
-    /** The caller on a node that requires no authentication. */
+    /**
+     * The caller on a node that requires no authentication. Audit events show anonymous callers as
+     * "somebody".
+     */
     public static final Caller ANONYMOUS =
             new Caller("somebody", Permissions.ALL, true, "", "", Optional.empty());
 
     /**
-     * An anonymous caller who is limited to reading, because this node has not yet determined
-     * whether accounts exist.
+     * An anonymous caller with read-only access. It is used until this node has determined whether
+     * the cluster has user accounts.
      */
     public static final Caller ANONYMOUS_VIEWER =
             new Caller(
@@ -54,7 +56,7 @@ public record Caller(
                     "",
                     Optional.empty());
 
-    /** The root user of this machine. */
+    /** A local process of root or of the node's own user. */
     public static final Caller ROOT =
             new Caller("root", Permissions.ALL, true, "", "", Optional.empty());
 

@@ -9,11 +9,10 @@ import org.jspecify.annotations.Nullable;
  * Lets only one request handler use the CPU at a time.
  *
  * <p>Virtual threads are not time-sliced, so two busy handlers could occupy both carrier threads of
- * a two-core server. That could stall the replicated cluster log until a server's lease (its
- * permission to run VMs) expires.
+ * a two-core server. That could stall the cluster log for so long that leases expire and VMs pause.
  *
- * <p>The permit does not provide mutual exclusion, because a waiting thread can take it from a
- * blocked owner.
+ * <p>Do not use the permit as a lock. Whenever the owning thread blocks, a waiting thread can take
+ * the permit away.
  */
 final class CarrierThreadPermit {
     private static final long OWNER_CHECK_INTERVAL_MILLIS = 20;

@@ -25,8 +25,8 @@ public record Endpoint(
         Optional<RemoteAccess> remoteAccess,
         Optional<Fingerprint> joinPortFingerprint) {
     /**
-     * An additional HTTPS listener that uses the same port on the node's externally reachable
-     * address.
+     * An additional HTTPS listener on the node's externally reachable address. It uses the same
+     * port number as the main listener.
      */
     public record RemoteAccess(String address, SelfSignedCertificate certificate) {}
 
@@ -45,7 +45,6 @@ public record Endpoint(
                 address, port, sharedToken, tls, remoteAccess, Optional.of(fingerprint));
     }
 
-    /** Returns the endpoint of the separate listener for other machines, if any. */
     public Optional<Endpoint> remoteEndpoint() {
         return remoteAccess.map(remote ->
                 new Endpoint(
@@ -57,7 +56,6 @@ public record Endpoint(
                         joinPortFingerprint));
     }
 
-    /** Returns the URL of the separate listener for other machines, if any. */
     public Optional<String> remoteUrl() {
         return remoteAccess.map(remote ->
                 "https://%s:%d"
@@ -72,14 +70,13 @@ public record Endpoint(
         return isLoopback() && tls.isEmpty();
     }
 
-    /** Returns whether this endpoint is reachable from other machines and has no shared token. */
     public boolean isExposedWithoutToken() {
         return sharedToken.isDisabled() && !isLoopback();
     }
 
     /**
-     * Returns whether the address is a loopback address. Host names are not resolved, because the
-     * server's lease (its permission to run VMs) could expire during a slow DNS lookup.
+     * Does not resolve host names, because a slow DNS lookup could block this node until its lease
+     * expires.
      */
     private boolean isLoopback() {
         return address.equals("localhost")

@@ -10,7 +10,7 @@ import org.apache.pekko.http.scaladsl.model.IllegalUriException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Maps exceptions to the problems that API clients receive. */
+/** Maps exceptions to the error responses ({@link Problem}s) that API clients receive. */
 public final class ExceptionMapper {
     private static final Logger log = LoggerFactory.getLogger(ExceptionMapper.class);
 

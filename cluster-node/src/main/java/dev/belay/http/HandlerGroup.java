@@ -16,12 +16,13 @@ import java.util.function.Supplier;
 /**
  * Runs request handlers as blocking code on virtual threads.
  *
- * <p>Each instance is a group of handlers with its own concurrency limit. To use the CPU, a handler
- * needs the single {@link CarrierThreadPermit}, which it releases while it waits. The groups get
- * the permit in turn, so that a flood of requests in one group cannot starve the other groups.
+ * <p>Each instance is a group of handlers with its own concurrency limit. All groups share a single
+ * {@link CarrierThreadPermit}. A handler must hold the permit to use the CPU, and releases the
+ * permit during blocking calls. The groups get the permit in turn, so that a flood of requests in
+ * one group cannot starve the other groups.
  *
- * <p>Actors and stream stages must not block, so they may call only {@link #submit}, {@link #supplyAsync}
- * and {@link #runOnPlatformThread}.
+ * <p>Actors and stream stages must not block, so they may call only {@link #submit}, {@link
+ * #supplyAsync} and {@link #runOnPlatformThread}.
  */
 public final class HandlerGroup {
     /** The limit per group, which is half of the HTTP server's connection limit. */
@@ -64,7 +65,10 @@ public final class HandlerGroup {
         return CURRENT_GROUP.orElse(BACKGROUND_GROUP).spawn(work);
     }
 
-    /** Starts file I/O on a platform thread, because a hung mount would block a carrier thread. */
+    /**
+     * Starts file I/O on a platform thread. On a virtual thread, I/O to a hung mount would block
+     * the carrier thread too.
+     */
     public static CompletableFuture<Void> runOnPlatformThread(String threadName, Runnable work) {
         return CompletableFuture.runAsync(work, Threads.daemon(threadName)::start);
     }
@@ -118,8 +122,8 @@ public final class HandlerGroup {
     }
 
     /**
-     * Processes the items in parallel, starting them in list order. All returned futures are
-     * already complete.
+     * Processes the items in parallel, starting them in list order, and waits for all of them.
+     * Returns each item's result or failure as a completed future.
      */
     public static <A, B> List<CompletableFuture<B>> runAllToCompletion(List<A> items, Function<A, B> work) {
         var outcomes = new ArrayList<CompletableFuture<B>>();

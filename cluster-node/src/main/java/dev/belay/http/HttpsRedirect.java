@@ -15,8 +15,10 @@ import javax.net.ssl.SSLSession;
 
 /**
  * Redirects a browser to HTTPS if it sends plain HTTP to the HTTPS port. Pekko cannot serve both
- * protocols on one port, so this class wraps the TLS engine. Plain HTTP requests to the API fail
- * instead of being redirected, so that no client keeps sending its token unencrypted.
+ * protocols on one port, so this class wraps the TLS engine to intercept plain HTTP.
+ *
+ * <p>Plain HTTP requests to the API fail instead. With a redirect, a misconfigured client would
+ * appear to work and would keep sending its token unencrypted.
  */
 final class HttpsRedirect extends SSLEngine {
     private static final Pattern HOST_HEADER =

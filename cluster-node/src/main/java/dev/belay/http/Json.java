@@ -49,8 +49,8 @@ public final class Json {
     }
 
     /**
-     * Serializes each of the listed record types as the bare value of its only component. Mix-ins
-     * are not used, because they would break if the component were renamed.
+     * Serializes each of the listed record types as the bare value of its only component. A mix-in
+     * could do the same, but would break if the component were renamed.
      */
     private static final class ScalarRecordIntrospector extends JacksonAnnotationIntrospector {
         private static final Set<Class<?>> SCALAR_TYPES =

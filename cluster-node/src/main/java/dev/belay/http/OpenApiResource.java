@@ -20,6 +20,7 @@ final class OpenApiResource implements Resource {
         routes.on("openApi", this::show);
     }
 
+    /** Returns the document. The query is parsed only to reject unexpected parameters. */
     private HttpResponse show(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         return Responses.yaml(document);

@@ -74,11 +74,6 @@ public record Problem(Code code, String detail, String hint, Map<String, Object>
         return new Problem(code, prefix + detail + suffix, hint, extensions);
     }
 
-    /**
-     * Returns the response body.
-     *
-     * @param requestPath the request path
-     */
     ObjectNode toJson(String requestPath) {
         var json = Json.MAPPER.createObjectNode();
         json.put("type", "urn:belay:problem:" + code.id());

@@ -47,7 +47,6 @@ public record QueryParameters(Map<String, List<String>> values) {
         };
     }
 
-    /** Reads a required enum parameter. */
     public <E extends Enum<E>> E requiredChoice(String name, EnumChoice<E> options) {
         var example = "For example: ?%s=%s".formatted(name, options.example());
         var value =

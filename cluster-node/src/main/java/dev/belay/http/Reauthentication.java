@@ -36,7 +36,7 @@ public final class Reauthentication {
         return Flow.<T>create().merge(completesOnRejection, true);
     }
 
-    /** Returns whether the request's credentials are currently valid. */
+    /** Rechecks the request's credentials. Returns false if no check is attached. */
     public static boolean isAuthenticated(HttpRequest request) {
         return request.getAttribute(CHECK_ATTRIBUTE).filter(BooleanSupplier::getAsBoolean).isPresent();
     }

@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for the cluster's reply to an API request, and converts refusals into API problems. If a
- * change gets no reply, its outcome is reported as unknown, because it may still have taken effect.
- * Waiting blocks the calling thread.
+ * Waits for the cluster's reply to an API request, and converts a refusal into a {@link Problem}
+ * (an HTTP error response). If no reply arrives, the outcome is reported as unknown, because the
+ * request may have taken effect anyway. Waiting blocks the calling thread.
  */
 public record ReplyAwaiter(Duration timeout) {
     private static final Logger log = LoggerFactory.getLogger(ReplyAwaiter.class);
@@ -77,8 +77,9 @@ public record ReplyAwaiter(Duration timeout) {
         CompletableFuture.delayedExecutor(oneThirdMillis, TimeUnit.MILLISECONDS)
                 .execute(() -> {
                     if (!reply.isDone()) {
-                        // Start the remaining timeout only now, because this callback may run late
-                        // on a busy machine.
+                        // Measure the remaining two thirds of the timeout from now. On a busy
+                        // machine, this callback may run so late that the original deadline leaves
+                        // no time for the check.
                         reply.orTimeout(2 * oneThirdMillis, TimeUnit.MILLISECONDS);
                         stateIfApplied
                                 .get()
@@ -90,7 +91,6 @@ public record ReplyAwaiter(Duration timeout) {
         return logAndUnwrap(request, () -> HandlerGroup.await(reply), toProblem);
     }
 
-    /** Returns the reply's result, or throws the problem that corresponds to the refusal. */
     public static <S> S getOrThrow(
             Reply<S> reply, Function<Reply.Refused<S>, Problem> toProblem) {
         return switch (reply) {
@@ -103,7 +103,10 @@ public record ReplyAwaiter(Duration timeout) {
         return HandlerGroup.await(stage, timeout);
     }
 
-    /** Waits for a reply, and reports every failure as a {@code not-answering} problem. */
+    /**
+     * Waits for a reply, and reports every failure as a problem with the API error code {@code
+     * not-answering}.
+     */
     public <T> T awaitOrThrowNotResponding(CompletionStage<T> pendingReply) {
         try {
             return awaitWithTimeout(pendingReply);
@@ -126,7 +129,6 @@ public record ReplyAwaiter(Duration timeout) {
         return message.endsWith(".") ? message : message + ".";
     }
 
-    /** Returns a function that maps every refusal to a conflict. */
     public static <S> Function<Reply.Refused<S>, Problem> asConflict(String hint) {
         return asConflict("", hint);
     }

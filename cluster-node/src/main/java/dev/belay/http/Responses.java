@@ -49,6 +49,10 @@ public final class Responses {
         return response(200, YAML, text);
     }
 
+    /**
+     * Returns an RFC 9457 problem response, whose {@code instance} field identifies the failed
+     * request.
+     */
     public static HttpResponse problem(Problem problem, String instance, HttpHeader... headers) {
         return response(
                         problem.code().status(),

@@ -35,12 +35,16 @@ public final class RouteTable extends AllDirectives {
     private static final String PUBLIC_ROLE = "anybody";
 
     /**
-     * Changes to these resources affect only the caller, or are checked against the VMs that the
-     * caller may access.
+     * A change to these resources is not cluster-wide: it affects only the caller, or only VMs that
+     * the caller may access.
      */
     private static final Set<String> CALLER_SCOPED_RESOURCES = Set.of("vms", "session", "tasks");
 
-    /** Uploads have their own limit, and an operator must be able to unblock a busy cluster. */
+    /**
+     * These operations bypass the concurrency limit of their {@link HandlerGroup}. Uploads have
+     * their own limit. {@code confirmServerOff} and {@code cancelTask} must work on a busy cluster,
+     * because an operator uses them to unblock it.
+     */
     private static final Set<String> UNLIMITED_OPERATIONS =
             Set.of(HttpApi.UPLOAD_OPERATION_ID, "confirmServerOff", "cancelTask");
 
@@ -86,12 +90,6 @@ public final class RouteTable extends AllDirectives {
         }
     }
 
-    /**
-     * Registers the handlers of all resources.
-     *
-     * @throws IllegalStateException if the handlers do not match the operations of the OpenAPI
-     *     document
-     */
     RouteTable(List<Resource> resources) {
         resources.forEach(resource -> resource.register(this));
         var missing =
@@ -105,7 +103,10 @@ public final class RouteTable extends AllDirectives {
         }
     }
 
-    /** Adds a handler that may block. See {@link HandlerGroup}. */
+    /**
+     * Adds a handler that may block. Public, read and write operations run in separate {@link
+     * HandlerGroup}s, each with its own concurrency limit.
+     */
     public void on(String operationId, Function<HttpRequest, HttpResponse> handler) {
         var operation = operation(operationId);
         var group =
@@ -174,7 +175,6 @@ public final class RouteTable extends AllDirectives {
                 .findFirst();
     }
 
-    /** Returns the paths that have no parameter. */
     static List<String> pathsWithoutParameters() {
         return OPERATIONS.stream()
                 .map(operation -> "/" + String.join("/", operation.path()))
@@ -244,7 +244,7 @@ public final class RouteTable extends AllDirectives {
         return List.copyOf(segments);
     }
 
-    /** Returns the decoded {@code {name}} parameter of the request path. */
+    /** Returns the decoded name from a path such as {@code /api/v1/vms/{name}}. */
     public static String nameParameter(HttpRequest request) {
         return pathSegments(request).get(3);
     }

@@ -16,11 +16,11 @@ import javax.crypto.spec.SecretKeySpec;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The secret, shared by all nodes, with which clients on other machines can authenticate. */
+/** The secret that remote clients can use to authenticate. All nodes share it. */
 public final class SharedToken {
     private static final Logger LOG = LoggerFactory.getLogger(SharedToken.class);
 
-    /** Matches bearer tokens that are syntactically valid and too long to guess. */
+    /** Matches valid bearer tokens. The minimum length prevents guessing. */
     private static final Pattern TOKEN_PATTERN = Pattern.compile("[A-Za-z0-9._~+/-]{16,}=*");
 
     private static final String MAC_ALGORITHM = "HmacSHA256";

@@ -13,8 +13,8 @@ import java.util.Optional;
  */
 public final class SharedTokenAuth {
     /**
-     * Browsers exchange the token for this cookie, because they cannot add headers to an event
-     * stream request.
+     * A browser exchanges the token for this cookie, because it cannot add an {@code Authorization}
+     * header to an event stream request.
      */
     public static final String SESSION_COOKIE = "belay-session";
 
@@ -69,10 +69,8 @@ public final class SharedTokenAuth {
     }
 
     /**
-     * Returns the problem for an unauthenticated request.
-     *
-     * @param sentInvalidCredentials whether the client sent invalid credentials, as opposed to none
-     * @param hasAccounts whether the cluster has accounts with which users can log in
+     * Returns the error response for an unauthenticated request.
+     * @param hasAccounts whether the cluster has user accounts
      */
     public static Problem unauthorized(boolean sentInvalidCredentials, boolean hasAccounts) {
         return hasAccounts

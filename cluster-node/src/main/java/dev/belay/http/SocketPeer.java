@@ -13,8 +13,8 @@ import org.apache.pekko.http.javadsl.model.AttributeKey;
  * Identifies the user at the client end of a local TCP connection, so that root needs no password
  * on this machine. The user is looked up in the kernel's socket tables.
  *
- * <p>The kernel reports UID 0 (root) for any closed socket. An entry is therefore trusted only if
- * the socket is established and has an inode.
+ * <p>A table entry is trusted only if the socket is established and has an inode. Otherwise any
+ * user could pass as root, because the kernel reports UID 0 for a closed socket.
  */
 public final class SocketPeer {
     public static final AttributeKey<SocketPeer> KEY =
@@ -33,6 +33,7 @@ public final class SocketPeer {
 
     private final InetSocketAddress clientAddress;
     private final InetSocketAddress serverAddress;
+    /** This process's directory in {@code /proc}. */
     private final Path procDirectory;
 
     /**
@@ -41,11 +42,6 @@ public final class SocketPeer {
      */
     private volatile OptionalInt cachedUid = OptionalInt.empty();
 
-    /**
-     * Creates the peer of a connection.
-     *
-     * @param procDirectory this process's directory in {@code /proc}
-     */
     SocketPeer(
             InetSocketAddress clientAddress, InetSocketAddress serverAddress, Path procDirectory) {
         this.clientAddress = clientAddress;
@@ -70,7 +66,10 @@ public final class SocketPeer {
         }
     }
 
-    /** Returns the client's UID, or empty if the client is remote or has closed its socket. */
+    /**
+     * Returns the client's UID, or empty if the client is remote or closed its socket before the
+     * UID was cached.
+     */
     OptionalInt uid() {
         if (cachedUid.isEmpty() && mayBeLocal()) {
             cachedUid = lookUpUid();
@@ -78,10 +77,6 @@ public final class SocketPeer {
         return cachedUid;
     }
 
-    /**
-     * Returns whether the client may be on this machine: both addresses are equal, or both are
-     * loopback addresses.
-     */
     private boolean mayBeLocal() {
         var from = clientAddress.getAddress();
         var to = serverAddress.getAddress();

@@ -87,7 +87,7 @@ public final class TaskRegistry {
     private final Map<Long, KillSwitch> killSwitches = new HashMap<>();
     private long lastId;
 
-    /** Returns all tasks, newest first. */
+    /** Returns the running and the most recent finished tasks, newest first. */
     public synchronized List<Task> list() {
         return List.copyOf(tasks.values()).reversed();
     }
@@ -196,9 +196,9 @@ public final class TaskRegistry {
     }
 
     /**
-     * Runs two operations in sequence, as one progress stream. When the first succeeds, its final
-     * line is passed to {@code startSecond} instead of being emitted. That function may block. If
-     * it throws, the stream ends with an error line.
+     * Runs two operations in sequence, as one progress stream. When the first operation succeeds,
+     * its final line is passed to {@code startSecond} instead of being emitted. {@code startSecond}
+     * is allowed to block. If it throws, the stream ends with an error line.
      */
     public static Source<ProgressLine, ?> chain(
             Source<ProgressLine, ?> first,

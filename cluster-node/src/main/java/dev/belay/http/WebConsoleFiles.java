@@ -32,8 +32,8 @@ import org.apache.pekko.util.ByteString;
  * they need no authentication.
  *
  * <p>All files are loaded at startup, so the console keeps working if the disk hangs later.
- * Browsers revalidate each file by a content hash, because the timestamps in Belay's jars never
- * change.
+ * Browsers detect a changed file by its content hash. Timestamps would not work, because they are
+ * the same in every build of Belay's jars.
  */
 final class WebConsoleFiles extends AllDirectives {
     private static final String CONSOLE_DIRECTORY = "/dev/belay/console/";

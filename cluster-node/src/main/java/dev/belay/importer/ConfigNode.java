@@ -18,8 +18,8 @@ final class ConfigNode {
     static final int MAX_DEPTH = 64;
 
     /**
-     * Longer values are truncated. No relevant setting is that long, and a malicious file could
-     * slow down the import by referring to a huge value many times.
+     * Longer values are truncated. Otherwise a malicious file could slow down the import by
+     * referring to a huge value many times. Every setting that Belay uses fits within this limit.
      */
     static final int MAX_VALUE_LENGTH = 4096;
 

@@ -79,8 +79,8 @@ final class DescriptionValues {
     }
 
     /**
-     * Parses a Boolean setting strictly. Unknown values are rejected, because the setting affects
-     * the guest's hardware.
+     * Parses a Boolean setting and rejects unknown values. Guessing could give the guest the wrong
+     * hardware.
      */
     static boolean parseFlag(String text, String setting) {
         return isTrue(
@@ -97,7 +97,6 @@ final class DescriptionValues {
                         "0"));
     }
 
-    /** Returns the text if it is empty or among the allowed values, and throws otherwise. */
     static String requireEmptyOrOneOf(String text, String setting, String... allowed) {
         if (!text.isEmpty() && !List.of(allowed).contains(text)) {
             throw new ImportException(

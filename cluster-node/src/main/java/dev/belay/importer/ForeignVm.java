@@ -49,7 +49,6 @@ public record ForeignVm(
             boolean virtio,
             Optional<Long> sizeBytes) {}
 
-    /** The location of a disk's data. */
     public sealed interface DiskLocation {}
 
     /**

@@ -17,8 +17,9 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Builds a {@link ForeignVm} from the settings that a format-specific reader finds, and enforces
- * the limits that all formats share.
+ * Builds a {@link ForeignVm}, the description of a VM that is imported from another hypervisor. A
+ * format-specific reader supplies the settings, and this builder enforces the limits that all
+ * formats share.
  */
 final class ForeignVmBuilder {
     static final int MAX_VMS = 50;
@@ -165,8 +166,8 @@ final class ForeignVmBuilder {
     }
 
     /**
-     * Warns about an invalid UUID or MAC address. An all-zero value is not invalid: it means that
-     * none was assigned.
+     * Warns about an invalid UUID or MAC address. An all-zero value causes no warning, because it
+     * means that none was assigned.
      */
     private void warnIfInvalid(String label, String text, Optional<String> parsed) {
         warnIf(
@@ -244,8 +245,8 @@ final class ForeignVmBuilder {
     }
 
     /**
-     * Chooses the NIC model. PCNet maps to RTL8139, because such a guest is probably too old to
-     * have an e1000e driver.
+     * PCNet maps to RTL8139, because a guest with PCNet is probably too old to have an e1000e
+     * driver.
      */
     private static NicModel closestNicModel(String sourceModel) {
         if (sourceModel.startsWith("virtio")) {

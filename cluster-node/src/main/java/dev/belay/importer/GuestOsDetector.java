@@ -5,8 +5,8 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * Detects whether a guest runs Windows or Linux from another hypervisor's OS labels, such as {@code
- * ubuntu64Guest}.
+ * Uses another hypervisor's OS labels, such as {@code ubuntu64Guest}, to detect whether a guest
+ * runs Windows or Linux.
  */
 final class GuestOsDetector {
     private static final Pattern WINDOWS =

@@ -22,8 +22,8 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Chooses the virtual hardware for an imported VM. Belay never modifies a guest, so the hardware
- * has to work with the drivers that the guest already has.
+ * Chooses the virtual hardware for an imported VM. The hardware must work with the guest's existing
+ * drivers, because Belay installs nothing in the guest.
  */
 final class HardwareMapper {
     private final ForeignVm sourceVm;
@@ -144,8 +144,8 @@ final class HardwareMapper {
         int sataPortsNeeded = 0;
         for (var disk : sourceVm.disks()) {
             var diskName = "disk" + (disks.size() + 1);
-            // Belay's virtio disks use virtio-blk. A Windows guest that used virtio-scsi may not
-            // have that driver.
+            // Belay's virtio disks use virtio-blk. A Windows guest that used virtio-scsi may have
+            // no virtio-blk driver, so it gets SATA.
             boolean wasVirtioScsi = disk.controller().equals(DiskControllerNames.VIRTIO_SCSI);
             boolean useSata = !disk.virtio() || (wasVirtioScsi && isWindows());
             if (useSata && ++sataPortsNeeded > SpecReader.MAX_SATA_DEVICES) {
@@ -245,7 +245,8 @@ final class HardwareMapper {
                                 .formatted(target.bridge()));
             }
         }
-        // The PCI slot of a NIC changes even if its model and MAC address stay the same.
+        // Always warn, because the PCI slot of a NIC changes even if its model and MAC address stay
+        // the same.
         if (!nics.isEmpty()) {
             warnings.add(
                     "The guest may treat each NIC as a new one. If it has a static IP address, set that again from its console.");
@@ -279,6 +280,7 @@ final class HardwareMapper {
         return Math.ceilDiv(Math.max(0, disk.sizeBytes().orElse(0L)), DescriptionValues.MIB);
     }
 
+    /** {@code MIB} (2^20) is also the number of MiB in a TiB. */
     private static String formatSize(long mib) {
         if (mib >= DescriptionValues.MIB && mib % DescriptionValues.MIB == 0) {
             return mib / DescriptionValues.MIB + " TiB";

@@ -12,7 +12,7 @@ import java.util.regex.Pattern;
 
 /**
  * Converts a Hyper-V configuration to a {@link ForeignVm}. The configuration is a tree in which
- * each device is stored under the key {@code _GUID_}.
+ * each device's key is its GUID between underscores.
  */
 final class HyperVReader {
     private static final String BIOS_KEY = "_ac6b8dc1-3257-4a70-b1b2-a9c9215659ad_";
@@ -35,6 +35,7 @@ final class HyperVReader {
         return new HyperVReader().readVm(configuration);
     }
 
+    /** Subtype 1 is a generation 2 VM, which uses UEFI. A drive of type VFD is a floppy. */
     private ForeignVm readVm(ConfigNode root) {
         builder.name(root.text("properties", "name"));
         var cpus = firstNonEmpty(root.text("settings", "processors", "count"), "1");
@@ -65,7 +66,8 @@ final class HyperVReader {
                 readNic(device, "synthetic");
             } else if (device.hasChild("ChannelInstanceGuid") || device.hasChild("controller0")) {
                 // SCSI controllers are numbered consecutively, including those without drives. The
-                // floppy and IDE controllers look similar, but must not be counted.
+                // floppy and IDE controllers also match the condition above, but must not be
+                // counted.
                 boolean floppy = device.text("controller0", "drive0", "type").equals("VFD");
                 if (!floppy && !normalize(device.name()).equals(IDE_KEY)) {
                     readDrives(device, Optional.of(scsiControllerCount++));
@@ -84,7 +86,7 @@ final class HyperVReader {
 
     /**
      * Returns the devices in order of creation, as listed in the configuration's {@code manifest}
-     * section.
+     * section. Unlisted devices sort last.
      */
     private static List<ConfigNode> devices(ConfigNode root) {
         var manifestEntryByDevice = new HashMap<String, String>();

@@ -2,10 +2,7 @@ package dev.belay.importer;
 
 import static dev.belay.importer.DescriptionValues.quote;
 
-/**
- * Warnings about devices and settings that are not imported. The readers of all formats use these
- * texts.
- */
+/** Warning texts about devices and settings that are not imported, shared by all import formats. */
 final class ImportWarnings {
     static final String SNAPSHOTS =
             "Snapshots are not imported, only the current state of each disk.";

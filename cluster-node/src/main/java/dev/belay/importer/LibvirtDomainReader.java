@@ -113,8 +113,8 @@ final class LibvirtDomainReader {
     }
 
     /**
-     * Detects the OS from the libosinfo ID, or else from the {@code hyperv} features, which only
-     * Windows guests use.
+     * Detects the OS from the libosinfo ID, or else from the {@code hyperv} features, which are
+     * normally enabled only for Windows.
      */
     private static Optional<GuestOs> detectGuestOs(ConfigNode domain) {
         var osId = domain.atPath("metadata", "libosinfo", "os").attribute("id");
@@ -136,7 +136,7 @@ final class LibvirtDomainReader {
 
     /**
      * Returns whether Secure Boot is enforced, which requires enrolled keys as well as firmware
-     * support.
+     * support. NVRAM templates with keys have "secboot" or "ms" (Microsoft) in their names.
      */
     private static boolean hasSecureBoot(ConfigNode os) {
         var features = new HashMap<String, Boolean>();
@@ -246,8 +246,8 @@ final class LibvirtDomainReader {
         var bus = firstNonEmpty(target.attribute("bus"), impliedBus);
         var controllerIndex = firstNonEmpty(disk.atPath("address").attribute("controller"), "0");
         var model = bus.equals("scsi") ? scsiModelsByIndex.getOrDefault(controllerIndex, "") : bus;
-        // Models such as "virtio-transitional" do not contain "scsi", so normalize() would mistake
-        // them for virtio-blk.
+        // Models such as "virtio-transitional" do not contain "scsi", so DiskControllerNames would
+        // mistake them for virtio-blk.
         return bus.equals("scsi") && model.startsWith("virtio")
                 ? DiskControllerNames.VIRTIO_SCSI
                 : DiskControllerNames.normalize(model, DiskControllerNames.SCSI);

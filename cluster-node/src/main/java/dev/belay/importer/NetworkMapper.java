@@ -83,7 +83,9 @@ final class NetworkMapper {
     }
 
     /**
-     * Returns the target for a source network. The target has a VLAN only if a flag specifies it.
+     * Returns the network's target. In order of precedence, it comes from the flag that names the
+     * network, the flag without a SOURCE, or the bridge that has the network's name. The target has
+     * a VLAN only if a flag specifies a VLAN.
      */
     Optional<Target> targetFor(String network) {
         return Optional.ofNullable(targetsBySource.get(Optional.of(network)))

@@ -3,7 +3,10 @@ package dev.belay.importer;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Reads the vendor-specific OVF settings of VMware, VirtualBox, oVirt and XenCenter. */
+/**
+ * Reads the vendor-specific settings that VMware, VirtualBox, oVirt and XenCenter write into an OVF
+ * description of a VM.
+ */
 final class OvfDialects {
     private OvfDialects() {}
 
@@ -26,7 +29,10 @@ final class OvfDialects {
                 .orElse("");
     }
 
-    /** Returns a value from one of XenCenter's lists, such as {@code firmware=uefi;order=dc}. */
+    /**
+     * Returns one option from a XenCenter setting that holds a list of options, such as {@code
+     * firmware=uefi;order=dc}.
+     */
     static String xenOption(String optionList, String key) {
         return Stream.of(optionList.split("[;,]", -1))
                 .map(String::strip)

@@ -41,11 +41,10 @@ final class OvfReader {
     private final String defaultConfiguration;
 
     /**
-     * A hardware item.
-     *
+     * A hardware item, which up to two XML elements describe.
      * @param specific the element that applies to the default configuration
      * @param general the element that applies to all configurations; it supplies the fields that
-     *     {@code specific} omits
+     * {@code specific} omits
      */
     private record Item(ConfigNode specific, ConfigNode general) {
         String field(String name) {
@@ -212,6 +211,7 @@ final class OvfReader {
         return items;
     }
 
+    /** The resource types are 3 (CPU), 4 (memory), 10 (NIC), and 15 and 16 (CD and DVD drives). */
     private void readDevices(ForeignVmBuilder builder, ConfigNode virtualSystem) {
         var hardware = virtualSystem.atPath("VirtualHardwareSection");
         var items = items(hardware);
@@ -282,6 +282,7 @@ final class OvfReader {
         readDisks(builder, virtualSystem, items, drivesByController);
     }
 
+    /** The resource types are 17 (disk drive), 31 (logical disk) and 19 (storage extent). */
     private boolean isDisk(Item item) {
         var type = item.field("ResourceType");
         return type.equals("17")
@@ -324,6 +325,7 @@ final class OvfReader {
         });
     }
 
+    /** The resource types are 5 (IDE), 6 (SCSI) and 20 (other storage controller, such as SATA). */
     private static Optional<String> controllerName(Item item) {
         var subtype = item.field("ResourceSubType");
         return switch (item.field("ResourceType")) {
@@ -413,7 +415,8 @@ final class OvfReader {
                                 requireDeclared(files, "file", fileId), disk.attribute("format"));
         var capacity = resolveProperty(disk.attribute("capacity"));
         long unitBytes = bytesPerUnit(disk.attribute("capacityAllocationUnits"));
-        // An image file records its own size, so only an empty disk requires a declared capacity.
+        // A disk needs a declared capacity only if it has no image file. An image file records its
+        // own size.
         boolean hasSize =
                 fileId.isEmpty() || DescriptionValues.parseNumber(capacity).orElse(0L) > 0;
         var size =
@@ -462,8 +465,8 @@ final class OvfReader {
         }
         var uri = normalize(formatUri);
         var format = List.of("vmdk", "qcow2").stream().filter(uri::contains).findFirst();
-        // The size attribute is the file length only for VMDK files. For other formats, oVirt and
-        // XenCenter report the space that the disk used before the export.
+        // Trust the size attribute as the file length only for VMDK files. oVirt and XenCenter use
+        // that attribute for the space that the disk took before the export.
         var length =
                 DescriptionValues.parseNumber(file.attribute("size"))
                         .filter(size -> size > 0 && uri.contains("vmdk"));

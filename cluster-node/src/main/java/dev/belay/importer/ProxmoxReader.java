@@ -27,7 +27,10 @@ final class ProxmoxReader {
                             + "|(ide|sata|scsi|virtio|net|efidisk)\\d{1,3}):[ \\t]*+\\S");
     private static final Pattern KEY = Pattern.compile("([a-z][a-z0-9_.-]{0,60}):");
 
-    /** The disk buses are listed in the order in which Proxmox searches them for a boot disk. */
+    /**
+     * The device kinds, in the order in which they are read. The disk buses come in the order in
+     * which Proxmox searches them for a boot disk.
+     */
     private static final List<String> DEVICE_KINDS =
             List.of("ide", "scsi", "virtio", "sata", "net", "hostpci", "usb", "serial", "virtiofs");
 
@@ -73,7 +76,10 @@ final class ProxmoxReader {
         return settings.getOrDefault(key, "");
     }
 
-    /** The comma-separated options of one setting, such as {@code local:vm-1-disk-0,size=8G}. */
+    /**
+     * The comma-separated options of one setting, such as {@code local:vm-1-disk-0,size=8G}. An
+     * option without a key is stored under the empty string.
+     */
     private record Options(Map<String, String> values) {
         String get(String key) {
             return values.getOrDefault(key, "");
@@ -159,6 +165,7 @@ final class ProxmoxReader {
         return builder.build();
     }
 
+    /** Proxmox uses "l24" and "l26" for Linux, and names such as "win11" or "w2k8" for Windows. */
     private static Optional<GuestOs> detectGuestOs(String osType) {
         if (osType.equals("l24") || osType.equals("l26")) {
             return Optional.of(GuestOs.LINUX);

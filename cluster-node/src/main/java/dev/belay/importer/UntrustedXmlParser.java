@@ -33,7 +33,8 @@ final class UntrustedXmlParser {
             createParser().parse(new InputSource(new StringReader(text)), treeBuilder);
         } catch (SAXException | IOException e) {
             var reason = String.valueOf(e.getMessage());
-            // The parser's message is localized, but always contains the feature's URI.
+            // The parser's message is localized, so detect a DOCTYPE error by the feature URI that
+            // it always contains.
             if (reason.contains(DISALLOW_DOCTYPE_FEATURE)) {
                 throw new ImportException(
                         "The XML has a DOCTYPE, which is not allowed because its entities can read other files.",
@@ -61,8 +62,8 @@ final class UntrustedXmlParser {
             factory.setFeature(DISALLOW_DOCTYPE_FEATURE, true);
             var parser = factory.newSAXParser();
             // The entity size limits also count escapes such as &lt;, so valid files could exceed
-            // them. Disabling the limits is safe, because no entities can be defined without a
-            // DOCTYPE.
+            // them. Disabling the limits is safe: only a DOCTYPE can define entities, and this
+            // parser rejects any DOCTYPE.
             parser.setProperty("jdk.xml.maxGeneralEntitySizeLimit", "0");
             parser.setProperty("jdk.xml.totalEntitySizeLimit", "0");
             parser.setProperty("jdk.xml.elementAttributeLimit", "200");

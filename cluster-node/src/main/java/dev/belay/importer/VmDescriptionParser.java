@@ -9,7 +9,10 @@ import java.nio.charset.Charset;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** Parses another hypervisor's VM description. The format is detected from the content. */
+/**
+ * Parses another hypervisor's VM description, such as an OVF or .vmx file. The format is detected
+ * from the content.
+ */
 public final class VmDescriptionParser {
     public static final int MAX_BYTES = 4 * 1024 * 1024;
 
@@ -91,7 +94,9 @@ public final class VmDescriptionParser {
             return UTF_16BE;
         }
         var declaration = ENCODING_DECLARATION.matcher(prefix);
-        // The declaration was readable as ASCII, so the file is not UTF-16 even if it claims to be.
+        // Use UTF-8 unless the file declares a non-UTF encoding and has no UTF-8 byte order mark.
+        // Ignore a declaration of UTF-16: in a real UTF-16 file, the declaration would not have
+        // been readable as ASCII.
         if (prefix.startsWith("\u00ef\u00bb\u00bf")
                 || !declaration.find()
                 || DescriptionValues.normalize(declaration.group(1)).startsWith("utf")) {

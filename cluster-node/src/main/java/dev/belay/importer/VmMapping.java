@@ -94,9 +94,9 @@ public record VmMapping(
             }
             var guestOs = options.guestOs().or(vm::guestOs).orElseThrow();
             var mapping = new HardwareMapper(vm, name, guestOs, networkMapper).map();
-            // A VM starts after all VMs with a lower start order. If there are too many to list,
-            // keep the last ones: the list is sorted by start order, so they in turn wait for the
-            // earlier VMs.
+            // A VM waits for the VMs with a lower start order. If they do not all fit in the
+            // dependency list, omit the earliest VMs. An omitted VM is still awaited indirectly if
+            // a listed VM waits for it.
             var earlierVms =
                     IntStream.range(0, i)
                             .filter(j -> vms.get(j).startOrder() < vm.startOrder())

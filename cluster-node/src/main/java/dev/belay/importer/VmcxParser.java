@@ -17,8 +17,8 @@ import java.util.TreeMap;
  * Parses Hyper-V's undocumented binary .vmcx format. The result is the same tree of keys that older
  * Hyper-V versions store as XML. Checksums are not verified.
  *
- * <p>The file has two headers, followed by a list of objects. Each object is a table of keys or
- * another list. Each key refers to its parent by table number and offset. All numbers are
+ * <p>The file has two headers, followed by a list of objects. Each object is either another list or
+ * a table of keys. Each key refers to its parent by table number and offset. All numbers are
  * little-endian.
  */
 final class VmcxParser {
@@ -46,13 +46,17 @@ final class VmcxParser {
     private final Map<Long, Key> keys = new LinkedHashMap<>();
 
     /**
-     * The regions of a valid file do not overlap, so their total size cannot exceed the file size.
-     * Enforcing this bounds the parsing effort.
+     * Limits the work that a damaged file can cause. The regions of a valid file do not overlap, so
+     * their total size cannot exceed the file size.
      */
     private long remainingByteBudget;
 
     private record Table(int sequenceNumber, ByteBuffer bytes) {}
 
+    /**
+     * A parsed key.
+     * @param parentId the parent's {@link #keyId}, or 0 for a top-level key
+     */
     private record Key(long parentId, ConfigNode node) {}
 
     private VmcxParser(byte[] content) {
@@ -130,8 +134,7 @@ final class VmcxParser {
             if (table.get(position) != KEY_TYPE_FREE) {
                 keys.put(keyId(tableNumber, position), parseKey(slice(table, position, length)));
             }
-            // The length of a free entry has not been validated. If it is out of bounds, the loop
-            // ends.
+            // Clamp the position, because the length of a free entry has not been validated.
             position = (int) Math.min(position + length, table.limit());
         }
     }

@@ -18,6 +18,7 @@ import java.util.regex.Pattern;
 
 /** Reads a VMware .vmx file. */
 final class VmxReader {
+    /** Any of these settings identifies a file as a .vmx file. */
     private static final Pattern TYPICAL_SETTING =
             Pattern.compile(
                     "(?i)\\s*+(config\\.version|virtualhw\\.version|memsize|guestos|encryption\\.data)\\s*+=");
@@ -25,6 +26,10 @@ final class VmxReader {
     /** The default boot order of VMware's BIOS. */
     private static final List<String> BUSES_IN_BOOT_ORDER = List.of("ide", "scsi", "sata", "nvme");
 
+    /**
+     * Matches a key such as "scsi0:1.present". The groups are the slot ("scsi0:1"), the bus, the
+     * controller index and the unit.
+     */
     private static final Pattern DRIVE_PRESENT_KEY =
             Pattern.compile("((ide|scsi|sata|nvme)(\\d{1,3}):(\\d{1,3}))\\.present");
     private static final Pattern DEVICE_PRESENT_KEY =

@@ -38,8 +38,9 @@ public final class Amounts {
     }
 
     /**
-     * Parses a size and returns it in MiB. A number without a unit is in MiB. As in QEMU, units are
-     * binary, so {@code 2G}, {@code 2GB} and {@code 2GiB} are equal.
+     * Parses a size and returns it in MiB, or empty if it is not a whole number of MiB. A number
+     * without a unit is in MiB. As in QEMU, units are binary, so {@code 2G}, {@code 2GB} and {@code
+     * 2GiB} are equal.
      */
     static Optional<BigDecimal> parseMebibytes(String text) {
         var matcher = SIZE.matcher(text.strip().toUpperCase(Locale.ROOT));

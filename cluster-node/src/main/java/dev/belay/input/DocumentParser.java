@@ -47,8 +47,8 @@ public final class DocumentParser {
             throw new UnreadableInputException(
                     "XML (such as a libvirt domain) is not supported; use YAML or JSON");
         }
-        // If supposed YAML looks like JSON, try the JSON parser first, because the YAML parser
-        // rejects tabs and JSON comments.
+        // If YAML input looks like JSON, try the JSON parser first, because the YAML parser rejects
+        // tabs and JSON comments.
         if (syntax == Syntax.JSON || trimmed.matches("(?s)[{\\[/].*")) {
             try {
                 return List.of(JSON.readTree(text));

@@ -53,8 +53,9 @@ final class FieldAliases {
                     Map.of());
 
     /**
-     * Advice for aliases that have no direct equivalent in Belay. The outer key selects the kind of
-     * object by one of its valid fields; for example, "bridge" selects NICs.
+     * Advice for aliases that have no direct equivalent in Belay, grouped by the type of object.
+     * Each type is identified by one of its fields. For example, the outer key "bridge" stands for
+     * a NIC.
      */
     private static final Map<String, Map<String, String>> ADVICE =
             Map.of(
@@ -104,8 +105,8 @@ final class FieldAliases {
     }
 
     /**
-     * Returns the Belay field for an alias, or for a name that differs only in case or punctuation.
-     *
+     * Returns the Belay field for an alias, or for a name that differs only in case, punctuation or
+     * digits.
      * @param object the object that contains the unknown field
      */
     static Optional<String> findIntendedField(
@@ -131,8 +132,8 @@ final class FieldAliases {
     }
 
     /**
-     * A disk that Belay creates has no {@code path}, so a file can only be meant as its initial
-     * {@code image}.
+     * A disk that Belay creates has no {@code path} field. A user who gives a file for such a disk
+     * presumably means its initial {@code image}.
      */
     private static boolean isCreatedByBelay(JsonNode disk) {
         return EnumChoice.DISK_KIND
@@ -141,7 +142,10 @@ final class FieldAliases {
                 .isPresent();
     }
 
-    /** Suggests how to write the field in Belay, including the given value if it is a scalar. */
+    /**
+     * Suggests how to write the field in Belay. The suggestion includes the given value where that
+     * value can be carried over.
+     */
     static String suggestReplacement(Section section, String field, String alias, JsonNode object) {
         var value = object.path(alias);
         var text = value.isValueNode() ? FieldReader.toDisplayText(value.asText()) : "";
@@ -244,6 +248,10 @@ final class FieldAliases {
         return name.replaceAll("[^a-zA-Z]", "").toLowerCase(Locale.ROOT);
     }
 
+    /**
+     * Parses lines of the form {@code "value = alias, alias"} into a map from each alias to the
+     * value.
+     */
     private static Map<String, String> parseAliases(String... lines) {
         return Map.ofEntries(
                 Stream.of(lines)

@@ -28,6 +28,7 @@ public final class FieldReader {
         this.errors = errors;
     }
 
+    /** Makes user input safe and short enough to quote in an error message. */
     public static String toDisplayText(String text) {
         return toDisplayText(text, 60);
     }
@@ -255,7 +256,6 @@ public final class FieldReader {
         return get(field).filter(value -> "".equals(value.textValue())).isPresent();
     }
 
-    /** Returns whether a list is missing or has no elements. */
     public boolean isMissingOrEmptyList(String field) {
         return node.path(field).isEmpty();
     }
@@ -307,7 +307,6 @@ public final class FieldReader {
         rejectUnknownFields(Set.of());
     }
 
-    /** Adds an error for every field that has not been read, except for the ignored fields. */
     public void rejectUnknownFields(Set<String> ignoredFields) {
         var section = FieldAliases.Section.of(pathPrefix);
         // The valid fields are listed only in the first error for each kind of object.
@@ -328,8 +327,8 @@ public final class FieldReader {
                             .filter(knownFields::contains);
             if (intendedField.isPresent()) {
                 if (!has(intendedField.get())) {
-                    // The intended field may have been reported as missing. Remove that error,
-                    // because this one explains the cause.
+                    // The user meant a different field. Remove any error that reports the intended
+                    // field as missing, so that one mistake causes only one error.
                     errors.removeIf(error -> isMissingFieldError(error, intendedField.get()));
                 }
                 addError(
@@ -347,6 +346,10 @@ public final class FieldReader {
         }
     }
 
+    /**
+     * A disk needs an "image" or a "sizeMiB". If both are missing, the error names "sizeMiB", but
+     * it also applies to "image".
+     */
     private boolean isMissingFieldError(FieldError error, String field) {
         return error.field().equals(pathPrefix + field)
                 || (field.equals("image")
@@ -354,6 +357,7 @@ public final class FieldReader {
                         && error.field().equals(pathPrefix + "sizeMiB"));
     }
 
+    /** Returns the field's value, and marks the field as known for {@link #rejectUnknownFields}. */
     private Optional<JsonNode> get(String field) {
         knownFields.add(field);
         return Optional.ofNullable(node.get(field)).filter(value -> !value.isNull());

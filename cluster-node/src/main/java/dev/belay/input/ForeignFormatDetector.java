@@ -7,8 +7,8 @@ import java.util.Optional;
 
 /**
  * Detects two mistakes in input that should be a VM specification: the file is meant for another
- * product, or the specification is nested under an extra key. Reporting every field as unknown
- * would hide these causes.
+ * product, or the specification is nested under an extra key. Without this check, the user would
+ * see only a list of unknown fields.
  */
 public final class ForeignFormatDetector {
     /** Product names, keyed by a combination of fields that is unique to the product. */
@@ -29,8 +29,8 @@ public final class ForeignFormatDetector {
         var product =
                 PRODUCT_BY_FIELDS.entrySet().stream()
                         .filter(entry -> entry.getKey().stream().allMatch(node::has))
-                        // Belay's own request to adopt a libvirt VM also has a "domain" field, but
-                        // with a string value.
+                        // A "domain" field with a string value does not indicate a libvirt file. It
+                        // belongs to Belay's own request to adopt a libvirt VM.
                         .filter(_ -> !node.path("domain").isTextual())
                         .map(Map.Entry::getValue)
                         .findFirst()

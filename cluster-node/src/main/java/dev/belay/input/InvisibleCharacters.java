@@ -13,8 +13,8 @@ final class InvisibleCharacters {
     private static final Pattern UNICODE_SPACE = Pattern.compile("[" + SPACE_RANGES + "]");
 
     /**
-     * Zero-width joiners and non-joiners are normal in Persian, Indic scripts and emoji, as is the
-     * wide space in Japanese. They are accepted if both neighbors are non-ASCII characters.
+     * Each of these characters is accepted if both of its neighbors are non-ASCII. Persian, Indic
+     * scripts and emoji need the zero-width joiner and non-joiner. Japanese needs the wide space.
      */
     private static final String ALLOWED_WITHIN_NON_ASCII = "\u200C\u200D\u3000";
 

@@ -50,7 +50,7 @@ public final class NicAddresses {
     }
 
     public static boolean isIpAddress(String text) {
-        // Java accepts short IPv4 forms such as 10.1, but they are most likely typos.
+        // Reject short IPv4 forms such as 10.1. Java accepts them, but they are most likely typos.
         if (!text.contains(":") && !IPV4.matcher(text).matches()) {
             return false;
         }

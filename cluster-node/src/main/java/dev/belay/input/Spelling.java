@@ -10,8 +10,8 @@ public final class Spelling {
     private Spelling() {}
 
     /**
-     * Returns the closest candidate, if it is close enough. One edit is always allowed, and longer
-     * candidates allow one edit per four characters.
+     * Returns the candidate with the smallest edit distance from the input. A candidate qualifies
+     * only if the distance is at most {@code max(1, candidate.length() / 4)}.
      */
     public static Optional<String> closestMatch(String input, Collection<String> candidates) {
         return candidates.stream()

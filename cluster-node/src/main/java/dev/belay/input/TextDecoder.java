@@ -53,8 +53,8 @@ public final class TextDecoder {
     }
 
     /**
-     * YAML and JSON start with an ASCII character, so a zero in the first two bytes indicates
-     * UTF-16 even without a byte order mark.
+     * Detects UTF-16 even without a byte order mark. YAML and JSON start with an ASCII character,
+     * and in UTF-16 one of that character's two bytes is zero.
      */
     private static Charset detectCharset(byte[] bytes) {
         int firstByte = bytes.length < 2 ? -1 : Byte.toUnsignedInt(bytes[0]);

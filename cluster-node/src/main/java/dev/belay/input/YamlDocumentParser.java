@@ -51,7 +51,10 @@ final class YamlDocumentParser {
 
     private YamlDocumentParser() {}
 
-    /** Returns the non-empty documents. */
+    /**
+     * Returns the non-empty documents. A document that parses as a single string probably has a
+     * syntax mistake, so it is checked for typos.
+     */
     static List<JsonNode> read(String text) throws UnreadableInputException {
         var normalized = BLANK_LINE.matcher(text).replaceAll("");
         var options = new LoaderOptions();
@@ -203,8 +206,8 @@ final class YamlDocumentParser {
                                                     text.codePointCount(0, text.length())))),
                             readerError.getCodePoint());
         }
-        // Look for tabs and invisible characters first, because the parser's own error would not
-        // point to them.
+        // Look for tabs and invisible characters first, because the parser reports them late or not
+        // at all.
         var tab = TAB_INDENT.matcher(text);
         if (tab.find()) {
             return "line %d is indented with a tab; use spaces"

@@ -25,8 +25,8 @@ final class YamlTypos {
     private YamlTypos() {}
 
     /**
-     * Describes the first of these mistakes in the text: a Markdown code fence, or a missing space
-     * after a colon or dash.
+     * Describes the earliest Markdown code fence or missing space (after a colon or dash) in the
+     * text.
      */
     static Optional<String> diagnoseDocument(String text) {
         var lines = text.lines().toList();
@@ -72,8 +72,8 @@ final class YamlTypos {
     }
 
     /**
-     * Checks the line where parsing failed for wrong indentation and for a colon in an unquoted
-     * value.
+     * Looks for wrong indentation, or a colon in an unquoted value, on the line where parsing
+     * failed.
      */
     static Optional<String> diagnoseParseError(MarkedYAMLException error, String text) {
         var position = error.getProblemMark();

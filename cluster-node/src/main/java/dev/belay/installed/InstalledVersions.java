@@ -85,6 +85,10 @@ public final class InstalledVersions {
         }
     }
 
+    /**
+     * Reads a version's directory. The file named "speaks" holds the highest supported cluster
+     * version.
+     */
     private static Version readVersion(Path directory) throws IOException {
         var maxClusterVersionFile = directory.resolve("speaks");
         return new Version(
@@ -108,12 +112,11 @@ public final class InstalledVersions {
     }
 
     /**
-     * Deletes unused Belay versions and QEMU builds. A version is kept if a process runs from it,
-     * or if it has a {@link Link} and supports the cluster version.
+     * Deletes unused Belay versions and QEMU builds. A version is in use if a process runs from it.
+     * It is also in use if it has a {@link Link} and supports the cluster version.
      *
-     * <p>During installation, a version briefly has no link. A directory is therefore deleted only
-     * if the previous call also found it unused.
-     *
+     * <p>A directory is deleted only if two consecutive calls find it unused. This protects a
+     * version that is being installed, which briefly has no link and thus appears unused.
      * @param isQemuNeeded tests whether a VM may still need the named QEMU build
      * @return the names of the deleted directories
      */
@@ -158,7 +161,6 @@ public final class InstalledVersions {
         }
     }
 
-    /** Returns whether an installed version uses the directory as its QEMU. */
     private boolean isQemuOfInstalledVersion(Path directory) throws IOException {
         for (var version : listDirectories("[0-9]*")) {
             var qemu = version.resolve("qemu");
@@ -169,7 +171,10 @@ public final class InstalledVersions {
         return false;
     }
 
-    /** Returns the file keys of all running executables. Unlike paths, keys survive renaming. */
+    /**
+     * Returns the file keys (device and inode) of all running executables. Unlike paths, keys
+     * survive renaming.
+     */
     private static Set<Object> runningExecutableKeys() throws IOException {
         try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
             return StreamSupport.stream(processes.spliterator(), false)
@@ -178,10 +183,13 @@ public final class InstalledVersions {
         }
     }
 
-    /** Returns the file keys of the long-running programs in a version or QEMU directory. */
+    /**
+     * Returns the file keys of the long-running programs in a version or QEMU directory: Java, the
+     * watchdog ("leash") and QEMU.
+     */
     private static Stream<Object> executableFileKeys(Path directory) {
-        // If "qemu" is a link to a shared build, deleting this version does not affect running QEMU
-        // processes, so they are ignored.
+        // Ignore QEMU if "qemu" is a link to a shared build. Deleting this version leaves that
+        // build in place.
         var qemuPrefix = Files.isSymbolicLink(directory.resolve("qemu")) ? "" : "qemu/";
         return Stream.of("java/bin/java", "leash", qemuPrefix + QEMU_LOADER, QEMU_LOADER)
                 .flatMap(program -> fileKey(directory.resolve(program)));

@@ -7,11 +7,10 @@ import java.nio.file.Path;
 
 /**
  * The cluster version (the feature level that all nodes share) required to use a node's data
- * directory. It is stored in a file so that older builds refuse to start.
+ * directory. It is stored in a file, so that incompatible releases refuse to start.
  *
- * <p>All nodes store a new version before the cluster activates it. The stored version may
- * therefore be higher than the version in the Raft log.
- *
+ * <p>The version in the file may be higher than the version in the Raft log. During an upgrade, all
+ * nodes update their files first, and only then does the log record the new version.
  * @param release a Belay release that supports the version
  */
 public record RequiredClusterVersion(int version, String release) {

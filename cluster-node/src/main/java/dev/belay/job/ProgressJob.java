@@ -46,12 +46,11 @@ public final class ProgressJob implements AutoCloseable {
     }
 
     /**
-     * Creates a job that is started by {@link #start} and is never interrupted. Use this if the
-     * task must run even without a reader, because it has to release resources that are already
+     * Creates a job that is started by {@link #start} and is never interrupted. Its task runs even
+     * without a reader. Use this constructor if the task must release resources that are already
      * held.
-     *
-     * @param onCancel runs on each {@link #close} unless cancellation is disabled, even if the task
-     *     has finished
+     * @param onCancel runs on each {@link #close}, even after the task has finished. It does not
+     * run if cancellation is disabled
      */
     public ProgressJob(Runnable onCancel) {
         this.onFirstRead = () -> {};

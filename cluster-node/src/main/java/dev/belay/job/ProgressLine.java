@@ -74,7 +74,6 @@ public record ProgressLine(
         return result.path("removed").valueStream().map(JsonNode::asText).toList();
     }
 
-    /** Describes the progress to a user. */
     public String summary() {
         return waitingFor
                 .map(activity -> "waiting for " + activity)

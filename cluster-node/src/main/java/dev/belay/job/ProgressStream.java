@@ -12,12 +12,14 @@ import java.util.concurrent.TimeUnit;
 /** Queues a job's progress updates for a single reader, and throttles frequent updates. */
 public final class ProgressStream {
     /**
-     * Idle connections are eventually closed, so the latest progress is repeated at this interval.
+     * The latest progress is repeated at this interval, so that the reader's connection is not
+     * closed as idle.
      */
     private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(20);
 
     private static final Duration BYTE_REPORT_INTERVAL = Duration.ofSeconds(1);
 
+    /** An empty element marks the end of the stream. */
     private final BlockingQueue<Optional<ProgressLine>> updates = new LinkedBlockingQueue<>();
     private volatile ProgressLine latestProgress =
             ProgressLine.running(0, Optional.empty(), Optional.empty());

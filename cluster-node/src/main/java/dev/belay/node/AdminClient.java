@@ -120,15 +120,15 @@ record AdminClient(
     private CompletionStage<VmLookup> askEntity(VmName vm) {
         return this.<VmEntity.CurrentState>askAdminActor(
                         replyTo -> new AdminActor.GetVmState(vm, replyTo), LOOKUP_TIMEOUT)
-                // Without a Raft leader, mark the state as possibly stale. The entity may be on
-                // this node's side of a network partition.
+                // Without a Raft leader, mark the state as possibly stale, because both this node
+                // and the replying entity may be in a minority partition.
                 .thenApply(reply -> new VmLookup(reply.state(), status.journal().hasLeader()))
                 .exceptionally(failure -> lastKnownState(vm, failure));
     }
 
     /**
-     * Returns the VM's state from this node's read model. If the VM is not there, this method
-     * rethrows the failure, because the model may be outdated.
+     * Returns the VM's state from this node's read model. Rethrows the failure if the model lacks
+     * the VM, because the model may be outdated and the VM may exist.
      */
     private VmLookup lastKnownState(VmName vm, Throwable failure) {
         var state = status.model().vm(vm);

@@ -37,6 +37,7 @@ final class BindCheck {
                 e);
     }
 
+    /** Suggests a fix for "Address already in use" and "Cannot assign requested address". */
     private static String remedy(String reason) {
         if (reason.contains("in use")) {
             return ". Stop the process using the port (see ss -ltnp), or choose another port";

@@ -6,9 +6,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides when a starting node must register its boot in the Raft log again.
  *
- * <p>Each newly formed Pekko cluster is called a generation. Forming one requires boot records from
- * a majority of the Raft voters, and uses those records up. If the founding node dies before any
- * other node joins, the waiting nodes must register again, or no further generation can be formed.
+ * <p>Each newly formed Pekko cluster is called a generation. Forming a generation requires
+ * registrations from a majority of the Raft voters, and each registration counts only once. If the
+ * founding node dies before any other node joins, the waiting nodes must register again to form
+ * another generation.
  */
 final class BootRegistration {
     private final Duration joinTimeout;
@@ -21,9 +22,8 @@ final class BootRegistration {
     }
 
     /**
-     * Returns true if the newest generation was formed but this node failed to join it in time.
-     * Returns true at most once per generation.
-     *
+     * Returns true if a new generation has formed and this node has not joined it in time. Returns
+     * true at most once per generation.
      * @param now the current time on a monotonic clock
      */
     boolean shouldRegisterAgain(long newestGeneration, Duration now) {

@@ -24,10 +24,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Joins this node to the Pekko cluster. The node first looks for existing members. If it finds
- * none, it asks the journal (the Raft log) for permission to form a new cluster. This replaces
- * Pekko's rule that the first seed node forms the cluster. Each newly formed cluster gets the next
- * generation number.
+ * Joins this node to the Pekko cluster. The node records its boot in the journal (the Raft log) and
+ * looks for existing members. If it finds none, it asks the journal for permission to form a new
+ * cluster ("founding"). Pekko would normally let the first seed node form the cluster instead. Each
+ * newly formed cluster gets the next generation number.
  */
 final class ClusterJoiner {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterJoiner.class);
@@ -35,9 +35,9 @@ final class ClusterJoiner {
     private static final Duration FOUNDING_TIMEOUT = Duration.ofSeconds(1);
 
     /**
-     * The time allowed for joining a new generation, in multiples of the discovery timeout. After
-     * this time, another generation may be formed, which forces the first founder to restart. The
-     * limit is therefore generous.
+     * The time allowed for joining a newly formed cluster, in multiples of the discovery timeout.
+     * After this time, a node may form yet another cluster. The limit is generous, because forming
+     * another cluster forces the previous founder to restart.
      */
     private static final int JOIN_TIMEOUT_FACTOR = 3;
 
@@ -48,14 +48,14 @@ final class ClusterJoiner {
     private final BooleanSupplier hasQuorum;
     private final Runnable restartProcess;
     private UUID bootRecordId = UUID.randomUUID();
+    /** The generation that this node has founded or joined, or -1 until then. */
     private volatile long generation = -1;
     private String lastWaitReason = "";
 
     /**
      * Creates the joiner.
-     *
-     * @param hasQuorum whether this node is in contact with a Raft quorum
-     * @param restartProcess exits this process immediately. Its supervisor then restarts it.
+     * @param restartProcess exits this process immediately, so that the process supervisor restarts
+     * it
      */
     ClusterJoiner(
             ActorSystem<?> system,
@@ -92,7 +92,8 @@ final class ClusterJoiner {
                             formation.newestGeneration(),
                             discoveryTimeout.multipliedBy(JOIN_TIMEOUT_FACTOR));
             recordBoot();
-            // The seed nodes exclude this node, so Pekko never forms a cluster on its own.
+            // Leave this node out of the seed nodes, so that Pekko cannot form a cluster without
+            // the journal's permission.
             Cluster.get(system).manager().tell(new JoinSeedNodes(seedNodes()));
             var discoveryDeadline = TimeMark.after(discoveryTimeout);
             var detector = new ExclusionDetector();
@@ -112,8 +113,8 @@ final class ClusterJoiner {
                     bootRecordId = UUID.randomUUID();
                     recordBoot();
                 }
-                // Before the discovery timeout, form a cluster only if all voters have restarted,
-                // which proves that no cluster exists.
+                // Until the discovery timeout expires, a cluster may be formed only if all voters
+                // have restarted. Their restarts prove that no cluster exists.
                 requestFounding(!discoveryDeadline.hasPassed());
                 awaitMembership(RETRY_INTERVAL);
             }
@@ -186,8 +187,8 @@ final class ClusterJoiner {
     }
 
     /**
-     * Waits until the cluster's generation can be read from the local journal. The journal may
-     * start later than the join, for example if the disk was full.
+     * Waits until the cluster's generation can be read from the local journal. The node can join
+     * the cluster before its journal has started, for example if the disk was full.
      */
     private void awaitGeneration() throws InterruptedException {
         while (formation.newestGeneration() == 0) {

@@ -86,6 +86,10 @@ record ClusterStatusReader(
                 .toList();
     }
 
+    /**
+     * The status "out-of-reach" means that the node is unreachable together with its lockstep
+     * peers, and "frozen" means that fencing is suspended.
+     */
     NodeInfo nodeInfo(Node node, Optional<ServerState> state) {
         boolean isReachable = isReachable(node);
         return new NodeInfo(
@@ -188,8 +192,9 @@ record ClusterStatusReader(
         if (leaseTermsMismatch.isPresent()) {
             return leaseTermsMismatch;
         }
-        // A server gets a new incarnation number after each reboot. Compare the numbers, because
-        // the model may still show the server as live from before the reboot.
+        // A node without a lease renewer is a witness, which needs no admission. For a server, the
+        // model may still show an admission from before the last reboot. To detect that, compare
+        // the incarnation number, which changes after a reboot.
         boolean isAdmitted =
                 leaseRenewer.isEmpty()
                         || model.server(settings.nodeDirectory().self())

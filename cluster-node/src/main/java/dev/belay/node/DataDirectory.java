@@ -14,8 +14,8 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * Guards a node's data directory. It rejects a different node, a second process and an incompatible
- * Belay version.
+ * Prevents a node's data directory from being used by a different node, a second process or an
+ * incompatible Belay version.
  */
 final class DataDirectory {
     private static final String OWNER_FILE = "node-name";
@@ -60,27 +60,28 @@ final class DataDirectory {
     }
 
     /**
-     * Records the cluster version (the feature level that all nodes share), so that older builds
-     * refuse to start.
+     * Records the cluster version (the feature level that all nodes share), so that incompatible
+     * releases refuse to start.
      *
-     * <p>The first two Belay releases ignore the version file. To stop them too, this method
-     * appends text to the owner file, which they then reject as a different node's name.
-     *
+     * <p>The first two Belay releases ignore the version file. To stop them too, this method also
+     * alters the node name in the owner file. Those releases then refuse the directory, because it
+     * appears to belong to another node.
      * @param release a Belay release that supports the version
      */
     static synchronized void recordRequiredVersion(
             Path directory, String nodeName, int version, String release) {
         var required = new RequiredClusterVersion(version, release);
         try {
-            // During startup, the Raft log may still show an older version than the recorded one.
+            // Never lower the recorded version. During startup, the Raft log may briefly show an
+            // earlier version.
             if (RequiredClusterVersion.read(directory).version() >= version) {
                 return;
             }
         } catch (IOException e) {
             throw startupFailure(directory, e);
         }
-        // Write the version file last, so that both writes are repeated if the process crashes
-        // between them.
+        // Write the version file last. After a crash between the two writes, the check above still
+        // finds the old version, and both writes are repeated.
         write(
                 directory,
                 OWNER_FILE,

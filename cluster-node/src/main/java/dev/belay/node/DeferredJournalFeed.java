@@ -7,7 +7,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * A placeholder for the real {@link JournalFeed}, which cannot be created until the actor system
- * exists. Calls to {@link #read} complete after the delegate is set.
+ * exists. Until the delegate is set, reads stay pending and {@link #addAppendListener} blocks.
  */
 final class DeferredJournalFeed implements JournalFeed {
     private final CompletableFuture<JournalFeed> delegate = new CompletableFuture<>();

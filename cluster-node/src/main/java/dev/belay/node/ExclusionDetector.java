@@ -6,11 +6,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Detects that the other nodes have formed a Pekko cluster without this node. This can happen if
- * the node joined a cluster just as its other members left. The node may even still list them as
- * members.
+ * this node joined a cluster just as the other members left it. This node may then still list those
+ * nodes as members.
  *
- * <p>The node counts as excluded if two conditions hold for longer than {@link #JOIN_TIMEOUT}: Raft
- * has a quorum, and this node's Pekko cluster does not contain a majority of the Raft voters.
+ * <p>This node counts as excluded if two conditions hold for longer than {@link #JOIN_TIMEOUT}:
+ * Raft has a quorum, and this node's Pekko cluster does not contain a majority of the Raft voters.
  */
 final class ExclusionDetector {
     static final Duration JOIN_TIMEOUT = Duration.ofSeconds(30);
@@ -50,13 +50,13 @@ final class ExclusionDetector {
     }
 
     /**
-     * Counts the voters in this node's cluster. Unreachable voters normally count, because the
-     * split brain resolver will remove them.
+     * Counts the voters in this node's cluster. Unreachable voters normally count, because removing
+     * them is the split brain resolver's job.
      *
-     * <p>That may not happen if a reachable voter ignores this node's gossip. An unreachable voter
-     * may then have accepted this node's join and terminated before informing the other members. It
-     * would stay in this node's list forever, so in this case a voter counts only if it has seen
-     * the gossip.
+     * <p>If a reachable voter has not seen this node's gossip, the member list may be wrong. In
+     * that case, only the voters that have seen the gossip count, because the list may also contain
+     * an unreachable voter that is never removed. This happens if a voter accepts this node's join
+     * and terminates before informing the other members.
      */
     private static long countMembers(Collection<VotingMember> members) {
         return members.stream().anyMatch(VotingMember::isIgnoringGossip)

@@ -54,9 +54,8 @@ final class Features {
 
     /**
      * Node components that are each needed by only one feature.
-     *
-     * @param accountsListener called every second with true if the cluster has user accounts, or
-     *     false otherwise
+     * @param accountsListener called every second; its argument is true if the cluster has user
+     * accounts
      * @param versionRecorder records the cluster version in the data directory
      */
     record Dependencies(

@@ -48,18 +48,22 @@ final class GracefulShutdown {
     private static final Logger LOG = LoggerFactory.getLogger(GracefulShutdown.class);
 
     /**
-     * The timeouts of all shutdown steps must add up to less than the shortest {@link
-     * SystemdStopTimeout}.
+     * The timeouts of all steps must add up to less than the time that systemd allows for stopping
+     * the node (see {@link SystemdStopTimeout}).
      */
     private static final Duration MIGRATION_TIMEOUT = Duration.ofSeconds(90);
 
     /**
-     * After the migration timeout, the wait is repeatedly extended by this interval while any
-     * migration is running. A stalled migration fails by itself.
+     * How often to check for running migrations once {@link #MIGRATION_TIMEOUT} has passed. The
+     * shutdown keeps waiting while a migration is running, but at most for the extra time that
+     * systemd allows (see {@link SystemdStopTimeout}). A stalled migration fails by itself.
      */
     private static final Duration MIGRATION_CHECK_INTERVAL = Duration.ofSeconds(30);
 
-    /** A freshly booted server needs a few seconds to report which VMs it can accept. */
+    /**
+     * How long the evacuation waits for another, freshly booted server to report which VMs it can
+     * accept.
+     */
     private static final Duration PEER_STARTUP_TIMEOUT = Duration.ofSeconds(15);
 
     private static final Duration RESTART_TIMEOUT = Duration.ofSeconds(40);
@@ -108,8 +112,8 @@ final class GracefulShutdown {
     }
 
     /**
-     * Registers a server's shutdown task. If the previous shutdown left the server in maintenance
-     * mode, this method also ends that mode.
+     * Registers a server's shutdown task, and ends any maintenance mode that is left over from the
+     * previous shutdown.
      */
     static void registerForServer(
             ActorSystem<?> system,
@@ -138,6 +142,7 @@ final class GracefulShutdown {
                 });
     }
 
+    /** Adds the task to "goodbye", which is Belay's own phase of Pekko's coordinated shutdown. */
     private static void runOnMachineShutdown(ActorSystem<?> system, Runnable task) {
         var coordinatedShutdown = CoordinatedShutdown.get(system);
         coordinatedShutdown.addTask(
@@ -169,7 +174,11 @@ final class GracefulShutdown {
         }
     }
 
-    /** Ends leftover maintenance mode, unless this process was restarted during the shutdown. */
+    /**
+     * Ends the maintenance mode that an earlier shutdown left behind. Does nothing while the
+     * machine is shutting down, because this process may have been restarted in the middle of that
+     * shutdown.
+     */
     private void endLeftoverMaintenance() {
         while (Files.exists(maintenanceMarker) && !SystemState.isMachineShuttingDown()) {
             if (tryRequest(new ServerInput.EndMaintenance())) {
@@ -204,7 +213,7 @@ final class GracefulShutdown {
             flushDiskCopies();
         }
         // End maintenance mode now, so that the server can accept VMs as soon as it has rebooted.
-        // Until then it is fenced, so no VMs are assigned to it.
+        // No VM is assigned to the server before the reboot, because the server is fenced.
         if (allVmsStopped
                 && Files.exists(maintenanceMarker)
                 && tryRequest(new ServerInput.EndMaintenance())) {
@@ -215,8 +224,8 @@ final class GracefulShutdown {
     }
 
     /**
-     * Repeatedly reports disk jobs, such as backups, as finished so that they cannot block the
-     * evacuation. This method runs until the process exits.
+     * Keeps disk jobs, such as backups, from blocking the evacuation. This method runs until the
+     * process exits.
      */
     private void reportDiskJobsAsFinished() {
         do {
@@ -251,6 +260,10 @@ final class GracefulShutdown {
         }
     }
 
+    /**
+     * Live-migrates the VMs in a first pass. A second pass restarts the remaining VMs on other
+     * servers.
+     */
     private void evacuate() {
         if (!(serverState() instanceof ServerState.Live live)) {
             return;
@@ -311,8 +324,8 @@ final class GracefulShutdown {
     }
 
     /**
-     * Returns the VMs that have not been evacuated. The Optional is empty until the local model
-     * shows this server in maintenance mode.
+     * Returns the VMs that have not been evacuated, or {@code Optional.empty()} if the local model
+     * does not yet show this server in maintenance mode.
      */
     private Optional<List<VmEvacuationStatus>> remainingVms() {
         return serverState() instanceof ServerState.Registered registered

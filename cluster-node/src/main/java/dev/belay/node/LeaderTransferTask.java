@@ -12,9 +12,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Transfers Raft leadership if another voter would be a better leader than this node. The task runs
- * every second. It relies on this node's possibly stale view of the cluster, which is safe because
- * the choice of leader affects only the speed of failover.
+ * Transfers Raft leadership from this node to a voter whose failure would have less impact on VMs.
+ * The task runs every second.
+ *
+ * <p>This node's view of the cluster may be stale. That is safe, because the choice of leader
+ * affects only the speed of failover.
  */
 final class LeaderTransferTask {
     private static final Logger LOG = LoggerFactory.getLogger(LeaderTransferTask.class);

@@ -31,12 +31,12 @@ public final class LocalTunnel {
     private LocalTunnel() {}
 
     /**
-     * Starts the tunnel. This method blocks until the tunnel is up or has failed, so that the node
-     * does not send cluster traffic too early.
+     * Starts the tunnel and blocks until it is up or has failed, so that the node sends no cluster
+     * traffic before then.
      */
     static Tunnel start(NodeSettings settings) {
         var lastAddress = new AtomicReference<>(settings.self().address());
-        // Keep the last resolved address while the host name cannot be resolved.
+        // If the host name cannot be resolved, fall back to the last resolved address.
         Supplier<String> localAddress =
                 () ->
                         lastAddress.updateAndGet(
@@ -88,6 +88,10 @@ public final class LocalTunnel {
                 (input, command) -> run(DETECTION_TIMEOUT, input, command), findWireGuardGo(configuredPath));
     }
 
+    /**
+     * Returns the ports that the firewall rules cover. The setting {@code detour.port} is the port
+     * for uplink failover.
+     */
     private static TunnelFirewall.Ports firewallPorts(
             NodeSettings settings, Supplier<String> localAddress) {
         return new TunnelFirewall.Ports(

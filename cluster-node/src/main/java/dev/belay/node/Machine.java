@@ -27,7 +27,10 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory, B
         this(hypervisor, uplinksFactory, new BulkQueue());
     }
 
-    /** Creates the production implementation, which uses QEMU and the Linux kernel. */
+    /**
+     * Creates the production implementation, which uses QEMU and the Linux kernel. The "detour"
+     * settings configure uplink failover.
+     */
     static Machine create(NodeSettings settings) {
         var peerBuildsPoller =
                 new PeerQemuBuildsPoller(settings.nodeDirectory(), settings.livenessPorts().node());
@@ -55,7 +58,10 @@ public record Machine(Hypervisor hypervisor, Supplier<Uplinks> uplinksFactory, B
                 hypervisor.bulkQueue());
     }
 
-    /** Resolves the NBD address in advance, because a sandboxed QEMU cannot resolve host names. */
+    /**
+     * Resolves the NBD address in advance, because a sandboxed QEMU cannot resolve host names. An
+     * IPv6 literal is left as it is.
+     */
     private static QemuSettings withNumericAddress(QemuSettings qemuSettings) {
         var address = qemuSettings.nbdAddress();
         return address.contains(":")

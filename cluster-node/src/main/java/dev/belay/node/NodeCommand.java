@@ -27,8 +27,8 @@ public final class NodeCommand implements Callable<Integer> {
     private static final int EXIT_FAILURE = 1;
 
     /**
-     * EX_CONFIG from sysexits.h. A supervisor should not restart the node until the configuration
-     * is fixed.
+     * EX_CONFIG from sysexits.h. A service manager should not restart the node until the
+     * configuration is fixed.
      */
     private static final int EXIT_INVALID_CONFIG = 78;
 
@@ -47,8 +47,8 @@ public final class NodeCommand implements Callable<Integer> {
 
     /** Runs the node until it terminates, and returns the exit code. */
     public static int run(Path configFile) {
-        // Route gRPC's logging through SLF4J. By default, it writes to standard error and can block
-        // the calling thread.
+        // Route gRPC's logging through SLF4J. By default, gRPC logs to standard error, which can
+        // block the calling thread.
         SLF4JBridgeHandler.removeHandlersForRootLogger();
         SLF4JBridgeHandler.install();
         try {

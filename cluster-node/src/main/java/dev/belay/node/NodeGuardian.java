@@ -66,8 +66,9 @@ final class NodeGuardian {
     enum Message {}
 
     /**
-     * The components for running VMs. They exist on a server, but not on a witness (a node that
-     * only votes).
+     * The services that a server needs to run VMs. A witness has none.
+     * @param epochFloors stores a lower bound on each VM's epoch, so that the server rejects
+     * outdated start commands
      */
     record ServerServices(
             Hypervisor hypervisor,
@@ -177,8 +178,9 @@ final class NodeGuardian {
                                         nodeDirectory, extractor::shardInfo))
                         .withSettings(
                                 ClusterShardingSettings.create(context.getSystem())
-                                        // VmEntityActivator replaces this Pekko feature, because it
-                                        // can skip the entities of stopped VMs.
+                                        // Pekko's remember-entities feature would also start the
+                                        // entities of stopped VMs. Belay uses VmEntityActivator
+                                        // instead, which skips stopped VMs.
                                         .withRememberEntities(false))
                         .withRole("voter"));
         sharding.init(
@@ -211,8 +213,8 @@ final class NodeGuardian {
     }
 
     /**
-     * Starts the shard region for user accounts. The caller must wait until all nodes support it;
-     * builds that are limited to cluster version 1 do not.
+     * Starts the shard region for user accounts. The caller must wait until all nodes support
+     * accounts, which requires a cluster version above 1.
      */
     static void initAccountsRegion(ActorSystem<?> system, NodeDirectory nodeDirectory) {
         initSingletonRegion(
@@ -334,6 +336,7 @@ final class NodeGuardian {
         context.watch(serverNode);
     }
 
+    /** Starts the actor for uplink failover, which the settings call "detour". */
     private static void spawnUplinkFailover(
             ActorContext<Message> context, NodeSettings settings, Wiring wiring, Uplinks uplinks) {
         context.spawn(
@@ -351,9 +354,9 @@ final class NodeGuardian {
     }
 
     /**
-     * Returns whether the cluster has admitted this server. An admitted server no longer asks the
-     * cluster to adopt its lease settings. Otherwise two servers with different settings would
-     * overwrite each other's values forever.
+     * Returns whether the cluster has admitted this server. A server proposes its own lease
+     * settings only until it is admitted. If admitted servers kept proposing, two servers with
+     * different settings would overwrite each other's values forever.
      */
     private static boolean isAdmitted(ServerServices services) {
         return !services.leaseRenewer().heldIncarnation().equals(Incarnation.NONE);
@@ -365,8 +368,8 @@ final class NodeGuardian {
     }
 
     /**
-     * Gives each entity its own shard, so that a server's entity need not run on that server
-     * (safety.md 25).
+     * Gives each entity its own shard, so that entities can be placed individually. A server's
+     * entity can then run on a node other than that server (safety.md 25).
      */
     private static final class ShardPerEntityExtractor<M>
             extends ShardingMessageExtractor<ShardingEnvelope<M>, M> {

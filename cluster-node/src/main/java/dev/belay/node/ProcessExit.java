@@ -23,7 +23,7 @@ final class ProcessExit {
     private ProcessExit() {}
 
     /**
-     * Runs a slow shutdown step, and prevents the shutdown hook from closing the log in the
+     * Runs a slow shutdown step, and prevents {@link #flushLogAfter} from closing the log in the
      * meantime.
      */
     static void keepLoggingDuring(Runnable step) {
@@ -32,13 +32,12 @@ final class ProcessExit {
         }
     }
 
-    /** Sets the action that {@link #halt} runs before it halts the JVM. */
     static void setHaltHook(Runnable hook) {
         haltHook = hook;
     }
 
     /**
-     * Runs the hook, flushes the log and halts the JVM. Concurrent callers block until the JVM
+     * Runs the halt hook, flushes the log and halts the JVM. Concurrent callers block until the JVM
      * halts.
      */
     static synchronized void halt(int exitCode) {
@@ -52,8 +51,8 @@ final class ProcessExit {
 
     /**
      * Installs a handler that halts the process if any thread dies of an OutOfMemoryError, because
-     * other threads may depend on the dead thread. The JVM exits by itself when the heap is full,
-     * but keeps running when it cannot allocate a thread or a direct buffer.
+     * other threads may depend on the dead thread. The JVM exits by itself when the heap is full.
+     * This handler covers the failure to allocate a thread or a direct buffer.
      */
     static void haltOnOutOfMemory() {
         Thread.setDefaultUncaughtExceptionHandler((thread, thrown) -> {
@@ -69,7 +68,8 @@ final class ProcessExit {
     }
 
     /**
-     * Adds a shutdown hook that waits for the actor system to terminate and then flushes the log.
+     * Adds a shutdown hook that waits a limited time for the actor system to terminate and then
+     * flushes the log.
      */
     static void flushLogAfter(CompletionStage<?> termination) {
         Runtime.getRuntime()

@@ -11,9 +11,10 @@ import org.slf4j.LoggerFactory;
  * Gives this process CPU priority over the guests, so that a heavily loaded node is not mistaken
  * for a failed node.
  *
- * <p>Linux first divides CPU time between sessions ("autogroups"). A process's nice value applies
- * only within its session, so this class changes the nice value of the whole session. Guests and
- * storage daemons run in their own sessions, which keep the default priority.
+ * <p>Guests and storage daemons run in their own sessions ("autogroups"), at the default priority.
+ * Linux first divides CPU time between sessions, and a process's nice value applies only within its
+ * session. To outrank the guests, this class must change the nice value of the node's whole
+ * session.
  */
 final class ProcessPriority {
     private static final Logger LOG = LoggerFactory.getLogger(ProcessPriority.class);

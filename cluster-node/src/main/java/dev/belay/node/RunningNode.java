@@ -75,8 +75,9 @@ import org.slf4j.LoggerFactory;
  * Starts and wires the Belay node in this process.
  *
  * <p>VMs keep running while the process restarts, but a watchdog pauses them when the server's
- * lease (its short-lived permission to run VMs) expires. Lease renewal therefore starts first,
- * followed by the journal (the Raft log), the actors, cluster membership and the HTTP API.
+ * lease (its short-lived permission to run VMs) expires. To renew the lease before that happens,
+ * the node starts lease renewal first. It then starts the journal (the Raft log), the actors,
+ * cluster membership and the HTTP API.
  */
 public final class RunningNode {
     private static final Logger LOG = LoggerFactory.getLogger(RunningNode.class);
@@ -113,9 +114,8 @@ public final class RunningNode {
 
     /**
      * Starts the node.
-     *
-     * @param machineFactory creates the host facilities; called only on a server, before the
-     *     journal starts
+     * @param machineFactory creates the hypervisor and the other services of the machine; called
+     * only on a server, before the journal starts
      */
     public static RunningNode start(
             NodeSettings settings, Function<NodeSettings, Machine> machineFactory) {
@@ -128,9 +128,8 @@ public final class RunningNode {
         DataDirectory.acquire(settings.dataDir(), settings.self().name().value());
         // Encryption must be set up before anything is sent to other nodes.
         var tunnel = LocalTunnel.start(settings);
-        // The journal is slow to start, and the lease of the running VMs could expire in the
-        // meantime. The lease is therefore renewed through other nodes until the local journal is
-        // up.
+        // Renew the lease through other nodes until the local journal is up. The journal starts so
+        // slowly that the lease could otherwise expire.
         var leaseAuthority =
                 new FallbackLeaseAuthority(
                         settings.nodeDirectory(), settings.livenessPorts().node());
@@ -154,8 +153,8 @@ public final class RunningNode {
         var journal =
                 startJournal(
                         settings, () -> serverServices.ifPresent(RunningNode::invalidateDisks));
-        // Do this after starting the journal, because Ratis (the Raft library) installs its own
-        // handler, which ignores uncaught exceptions.
+        // Install this handler after the journal has started. Otherwise Ratis would replace it with
+        // a handler that ignores uncaught exceptions.
         ProcessExit.haltOnOutOfMemory();
         leaseAuthority.setLocalAuthority(journal);
         livenessPort.setLeaseAuthority(journal);
@@ -182,6 +181,10 @@ public final class RunningNode {
                 BuildVersion.current().release());
     }
 
+    /**
+     * Opens the TCP port on which other nodes probe this node directly, without Pekko.
+     * @param disarmCountdown tracks how much longer automatic failover is suspended
+     */
     private static LivenessPort openLivenessPort(
             NodeSettings settings,
             Optional<LeaseRenewer> leaseRenewer,
@@ -208,7 +211,10 @@ public final class RunningNode {
         }
     }
 
-    /** Invalidates the local disk copies, and blocks until that change is durable. */
+    /**
+     * Invalidates the local disk copies after the journal has detected that this node's data was
+     * rolled back. This method blocks until the change is durable.
+     */
     private static void invalidateDisks(ServerServices services) {
         services.hypervisor().replicas().invalidateDisks().toCompletableFuture().join();
     }
@@ -220,8 +226,8 @@ public final class RunningNode {
                                 settings.duration("journal.election-timeout-min"),
                                 settings.duration("journal.election-timeout-max"));
         try {
-            // The journal contains password hashes and the console passwords of VMs that libvirt
-            // defines.
+            // Restrict access to the owner, because the journal contains password hashes and the
+            // console passwords of libvirt VMs.
             Files.setPosixFilePermissions(
                     Files.createDirectories(journalSettings.directory()),
                     PosixFilePermissions.fromString("rwx------"));
@@ -293,8 +299,8 @@ public final class RunningNode {
     }
 
     /**
-     * Logs the problems on a background thread, because finding them runs QEMU, which must not
-     * delay startup or lease renewal.
+     * Finds and logs the problems on a background thread. The check runs QEMU, and must not delay
+     * startup or lease renewal.
      */
     private static void logHypervisorProblems(ServerInspector inspector) {
         Thread.ofVirtual()
@@ -306,6 +312,7 @@ public final class RunningNode {
                                         LOG.warn("this server cannot run VMs: {}", problem)));
     }
 
+    /** Starts the services that only servers run, such as lease renewal. */
     private static ServerServices startServerServices(
             NodeSettings settings, LeaseAuthority leaseAuthority, Machine machine) {
         var hypervisor = machine.hypervisor();
@@ -322,9 +329,9 @@ public final class RunningNode {
                 new IncarnationFile(
                         settings.dataDir().resolve("incarnation"), settings.leaseTerms());
         var epochFloors = new EpochFloorStore(settings.dataDir().resolve("epochs"));
-        // A lease is granted to one incarnation (generation number) of a server. Unless the machine
-        // has rebooted, VMs may still be running under the saved incarnation, so keep renewing that
-        // lease.
+        // A lease is granted to one incarnation (generation number) of a server. Keep renewing the
+        // saved incarnation's lease unless the machine has rebooted. VMs that the previous node
+        // process started may still depend on that lease.
         leaseRenewer.setIncarnation(incarnationToRenew(settings, incarnationFile));
         leaseRenewer.start();
         HostPauseDetector.start(() -> {
@@ -360,8 +367,8 @@ public final class RunningNode {
                                     settings.leaseTerms().toConfigString(),
                                     Manual.pagePath("configuration.md")));
         }
-        // If the lease settings have changed, do not renew the lease. Running VMs then stop when it
-        // expires, unless the cluster admits this server with the new settings before that.
+        // If the lease settings have changed, do not renew the lease. Running VMs then stop when
+        // the lease expires, unless the cluster first admits this server with the new settings.
         return previousLeaseTerms.isPresent() ? Incarnation.NONE : incarnation;
     }
 
@@ -556,8 +563,8 @@ public final class RunningNode {
 
     /**
      * Makes the process exit immediately if Pekko downs this node. A downed node has nothing to
-     * hand over, and its supervisor restarts it. Meanwhile, VMs keep running on the current lease.
-     * VMs that run in lockstep on two servers get an additional grace period.
+     * hand over, and the service manager restarts the process. Meanwhile, VMs keep running on the
+     * current lease, and lockstep VMs get an additional grace period.
      */
     private static void restartWhenDowned(ActorSystem<?> system, Runnable restart) {
         var shutdown = CoordinatedShutdown.get(system);

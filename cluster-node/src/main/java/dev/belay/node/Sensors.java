@@ -18,7 +18,7 @@ import java.util.List;
 final class Sensors {
     private static final Path FILE_SYSTEM_ROOT = Path.of("/");
 
-    /** A failing drive can be slow to respond. */
+    /** The timeout is long because a failing drive can be slow to answer S.M.A.R.T. queries. */
     private static final Duration SMART_TIMEOUT = Duration.ofSeconds(30);
 
     private Sensors() {}

@@ -6,19 +6,14 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Queries systemd to find out whether the whole machine is shutting down, or only the node process.
- */
+/** Asks systemd whether the whole machine is shutting down, as opposed to only the node process. */
 final class SystemState {
     private static final Logger LOG = LoggerFactory.getLogger(SystemState.class);
     private static final long TIMEOUT_SECONDS = 3;
 
     private SystemState() {}
 
-    /**
-     * Returns whether the machine is shutting down. Returns false if systemd is unavailable. This
-     * method blocks briefly.
-     */
+    /** Returns false if systemd is unavailable. This method blocks briefly. */
     static boolean isMachineShuttingDown() {
         var command = List.of("systemctl", "is-system-running");
         var result = Tool.run(Duration.ofSeconds(TIMEOUT_SECONDS), command);

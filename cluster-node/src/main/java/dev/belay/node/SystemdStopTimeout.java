@@ -9,8 +9,7 @@ import java.util.regex.Pattern;
 /**
  * How long systemd waits for the node to stop during a machine shutdown. The limit is assumed to be
  * at least four minutes.
- *
- * @param extraTime how much longer than four minutes systemd waits
+ * @param extraTime the part of the limit that exceeds those four minutes
  */
 record SystemdStopTimeout(Duration extraTime) {
     private static final Duration MIN_LIMIT = Duration.ofMinutes(4);

@@ -11,12 +11,10 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Ensures that every active VM has a running entity, the sharded actor that makes the VM's
- * decisions. After its node fails, an entity restarts only when it receives a message. The Raft
- * leader therefore sends messages to the entities periodically. Stopped VMs need no entity.
- *
- * @param isEntityLocal tests whether a VM's entity runs on this node. There is no such test for
- *     other nodes, so their entities always get a message.
+ * Ensures that every active VM has a running entity. An entity is the sharded actor that makes a
+ * VM's decisions. When a node fails, its entities do not restart until they receive a message. The
+ * Raft leader therefore periodically sends a message to each entity that it does not host itself.
+ * Stopped VMs need no entity.
  * @param activate starts a VM's entity; has no effect if the entity is already running
  */
 record VmEntityActivator(

@@ -12,10 +12,9 @@ import java.util.function.Predicate;
 import org.apache.pekko.persistence.typed.PersistenceId;
 
 /**
- * Checks whether a VM with a given name has ever existed. Callers check this before they send a
- * message to the VM's sharded entity. Otherwise a mistyped name would start an entity, and might
- * allocate a shard that is never released.
- *
+ * Checks whether a VM with a given name has ever existed. Use this check before sending a message
+ * to the VM's sharded entity. Otherwise a mistyped name would start an entity, and might allocate a
+ * shard that is never released.
  * @param isKnownLocally tests whether the local read model has the VM
  * @param isInRaftLog tests whether the Raft log has any event for the VM; needs a quorum
  */
@@ -28,9 +27,8 @@ record VmNameRegistry(
     }
 
     /**
-     * Returns whether the VM has ever existed. A VM that is unknown locally may have just been
-     * created through another node, so the Raft log is consulted. That step fails if there is no
-     * quorum.
+     * Consults the Raft log if the VM is unknown locally, because another node may have just
+     * created the VM. That lookup fails without a quorum.
      */
     CompletionStage<Boolean> hasEverExisted(VmName vm) {
         return isKnownLocally.test(vm)

@@ -18,13 +18,14 @@ import org.apache.pekko.cluster.sharding.typed.ShardingMessageExtractor;
 /**
  * Maps VM entities to shards. An entity is the actor that makes the decisions for one VM.
  *
- * <p>If the cluster has a witness (a voter that runs no VMs), the witness hosts all entities. The
- * VMs then share a few shards, which keeps relocation fast even with many VMs. Without a witness,
- * each VM has its own shard, so that the entity and the VM can run on different servers (safety.md
- * 25).
+ * <p>An entity should run on a different node than its VM (safety.md 25). Pekko places whole
+ * shards, so by default each entity has its own shard. If the cluster has a witness and a static
+ * node list, the entities share a few shards instead. The witness runs no VMs and can host all
+ * entities, and a few shards relocate faster than many.
  *
- * <p>A VM's shard must never change, or the VM could have two entities. VMs therefore share shards
- * only if the node list is static, so that no witness can be added or removed at runtime.
+ * <p>A VM's shard must never change, or the VM could have two entities. That is why sharing
+ * requires a static node list: adding or removing a witness at runtime would switch between the two
+ * mappings.
  */
 final class VmShardExtractor
         extends ShardingMessageExtractor<ShardingEnvelope<VmEntity.Message>, VmEntity.Message> {
@@ -62,6 +63,10 @@ final class VmShardExtractor
         return envelope.message();
     }
 
+    /**
+     * Returns the servers that run the shard's VM (none for a shared shard), and whether the shard
+     * may be relocated now.
+     */
     EntityInfo shardInfo(String shardId) {
         return hasStaticWitness
                 ? new EntityInfo(
@@ -73,8 +78,9 @@ final class VmShardExtractor
     }
 
     /**
-     * Returns whether the VM will soon leave its current state. Only such a state may delay the
-     * relocation of a shared shard. Otherwise a single VM could block the relocation indefinitely.
+     * Returns whether the VM will soon leave its current state. Only such brief states delay the
+     * relocation of a shared shard. If long-lasting states did too, a single VM could block the
+     * relocation indefinitely.
      */
     private boolean isInBriefTransition(VmState state) {
         return switch (state) {

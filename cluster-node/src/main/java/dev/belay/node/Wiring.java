@@ -51,7 +51,7 @@ import org.apache.pekko.cluster.sharding.typed.javadsl.ClusterSharding;
 
 /**
  * Connects the entities to the rest of the node. An entity is the sharded actor that makes the
- * decisions for one VM or server.
+ * decisions for one VM or server. The node on which a VM's entity runs is that VM's coordinator.
  *
  * <p>Messages to other entities are routed through cluster sharding. Messages to a server's local
  * actors are sent to well-known actor paths.
@@ -71,7 +71,6 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     private final Set<VmName> coordinatedVms = ConcurrentHashMap.newKeySet();
     private volatile CachedCandidates cachedCandidates = new CachedCandidates(-1, List.of());
 
-    /** The cache entry is valid until the model's change count increases. */
     private record CachedCandidates(
             long changeCount, List<FailoverCandidates.Candidate> candidates) {}
 
@@ -120,7 +119,6 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         }
     }
 
-    /** Returns the VMs whose entity currently runs on this node. */
     Set<VmName> coordinatedVms() {
         return Collections.unmodifiableSet(coordinatedVms);
     }
@@ -158,9 +156,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /**
-     * Returns the longest time that any lease may take to expire. It considers the lease settings
-     * of this node, the cluster and all servers. Other witnesses (nodes without VMs) are left out,
-     * because their settings are not recorded.
+     * Returns the longest time that any lease may take to expire, given the lease terms of this
+     * node, the cluster and all servers. The terms of remote witnesses are not recorded, so they
+     * are not considered.
      */
     @Override
     public Duration longestLeaseExpiryWait() {
@@ -187,6 +185,10 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
         return model.cluster().disarmPeriod().isEmpty();
     }
 
+    /**
+     * Returns whether the server is unreachable and hosts only lockstep VMs whose other server is
+     * unreachable too.
+     */
     @Override
     public boolean hostsOnlyUnreachablePairs(ServerName server) {
         return model.hostsOnlyUnreachablePairs(server);
@@ -270,12 +272,15 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
                 .tell(new ServerEntity.DeliverInput(input));
     }
 
-    /** Sends a message that may be lost. Senders repeat each command until it is acknowledged. */
+    /**
+     * Sends a message that may be lost. A caller that needs delivery must repeat the message until
+     * it is acknowledged.
+     */
     void tellServerActor(ServerName server, ServerNode.Message message) {
         nodeDirectory.node(server).ifPresent(node -> serverActor(node).tell(message));
     }
 
-    /** Sends a message that may be lost. This is acceptable because heartbeats are periodic. */
+    /** Sends a message that may be lost. The next heartbeat makes up for a lost one. */
     void tellHeartbeatActor(ServerName server, PairHeartbeats.RemoteMessage message) {
         if (clusterVersion.getAsInt() == ClusterVersion.FIRST) {
             tellServerActor(server, LegacyPairMessages.of(message));
@@ -301,9 +306,9 @@ final class Wiring implements VmEntityEnvironment, ServerEntityEnvironment {
     }
 
     /**
-     * Returns the servers that can relay VM traffic if this server's uplink (its client-facing NIC)
-     * fails. Servers with the most copies of this server's VMs come first, because the VMs would
-     * migrate there.
+     * Returns the servers that can carry the network traffic of this server's VMs if the local
+     * uplink fails. Servers that host more secondaries of these VMs come first, because each VM
+     * would then migrate to its secondary's server.
      */
     List<ServerName> uplinkRelayCandidates() {
         var secondaryCounts =

@@ -15,7 +15,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Chooses between KVM and emulation. QEMU uses KVM whenever it can open the device, even if KVM
- * cannot run guests. This class detects that case and falls back to emulation. Thread-safe.
+ * cannot run guests. This class detects that case and falls back to emulation, if the settings
+ * allow emulation. Thread-safe.
  */
 final class AcceleratorSelector {
     private static final Logger log = LoggerFactory.getLogger(AcceleratorSelector.class);
@@ -33,8 +34,8 @@ final class AcceleratorSelector {
     }
 
     /**
-     * Returns why the KVM test failed. Returns empty if KVM works, is not configured or cannot be
-     * opened. Blocks while KVM is being tested.
+     * Returns the test failure that proves KVM to be broken, if any. KVM is tested only if it is
+     * configured and can be opened. Blocks while KVM is being tested.
      */
     Optional<String> kvmFailure(QemuBuild build) {
         return settings.prefersKvm() && KvmCheck.canOpenDevice()
@@ -47,8 +48,9 @@ final class AcceleratorSelector {
     }
 
     /**
-     * Runs a test guest. A success is recorded until the next boot, so that a restarted node can
-     * start VMs immediately.
+     * Boots a test guest, and returns a failure only if that failure proves that KVM is broken. A
+     * success is cached on disk until the server reboots, so that a restarted node need not repeat
+     * the test before starting VMs.
      */
     private Optional<String> testKvm(QemuBuild build) {
         var check = KvmCheck.of(settings.qemuBinary());

@@ -27,10 +27,13 @@ import java.util.concurrent.atomic.AtomicReference;
  * backups would use the same object names in QEMU.
  */
 final class BackupLauncher {
-    /** Limited because an unresponsive backup target can block a backup's threads forever. */
+    /**
+     * The number is limited because an unresponsive backup target can block a backup's threads
+     * forever.
+     */
     private static final int MAX_CONCURRENT_BACKUPS = 8;
 
-    /** Slightly shorter than the requester's timeout. */
+    /** Slightly shorter than the timeout of the node that requests the backup. */
     private static final Duration WORK_QUEUE_TIMEOUT = Duration.ofSeconds(3);
 
     private final HypervisorContext context;
@@ -43,8 +46,8 @@ final class BackupLauncher {
     }
 
     /**
-     * Returns whether a backup or resize is using the VM's disks, or a finished backup has yet to
-     * delete the expired backups.
+     * Returns whether a backup or resize is using the VM's disks, or expired backups of the VM have
+     * yet to be deleted.
      */
     boolean isBusy(VmName vm) {
         return context.vmsInBackupOrResize().contains(vm)
@@ -54,8 +57,9 @@ final class BackupLauncher {
     }
 
     /**
-     * Starts the backup on a platform thread. With virtual threads, a few unresponsive backup
-     * targets could block every carrier thread.
+     * Starts the backup and returns a channel that reports its progress. The backup runs on a
+     * platform thread. With virtual threads, a few unresponsive backup targets could block every
+     * carrier thread.
      */
     CompletionStage<DataChannel> start(BackupJob job) {
         var result = new CompletableFuture<DataChannel>();
@@ -70,6 +74,11 @@ final class BackupLauncher {
         return result;
     }
 
+    /**
+     * Returns the job with its path resolved, if that path is in the default snapshot directory.
+     * The path is resolved against this server's disk directory, and the path's parent directory is
+     * created. Any other job is returned unchanged.
+     */
     private BackupJob withResolvedDirectory(BackupJob job) {
         var parameters = job.parameters();
         if (!parameters.directory().startsWith(BackupParameters.DEFAULT_SNAPSHOT_DIRECTORY + "/")) {
@@ -177,10 +186,11 @@ final class BackupLauncher {
     }
 
     /**
-     * Takes the snapshot on the VM's work queue, so that no disk is added or removed meanwhile. The
-     * queue does not cover a failover: a replicated VM that has lost its peer server may start
-     * writing back its latest data at any time. A snapshot could then mix old and new data, so it
-     * is rejected.
+     * Takes the snapshot on the VM's work queue, so that no disk is added or removed meanwhile.
+     *
+     * <p>The queue does not protect against a failover. Once a replicated VM has lost its peer, the
+     * VM's latest data may be written back to the disks at any time. A snapshot could then mix old
+     * and new data. To detect this case, the method checks the peer before and after the snapshot.
      */
     private void snapshotOnWorkQueue(ReplicaId replicaId, Runnable takeSnapshot) throws IOException {
         boolean executed =

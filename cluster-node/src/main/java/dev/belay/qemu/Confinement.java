@@ -19,11 +19,13 @@ public final class Confinement {
     private static final Logger log = LoggerFactory.getLogger(Confinement.class);
 
     /**
-     * Older Belay versions do not grant file access to confined processes, so after a downgrade the
-     * disks of a confined VM could not be mirrored.
+     * The lowest cluster version at which processes are confined. Below this version, a node can
+     * still be downgraded to a Belay release that grants no file access to confined processes. That
+     * release could not mirror the disks of a confined VM.
      */
     public static final int MIN_CLUSTER_VERSION = 3;
 
+    /** Matches transient errors of belay-leash, the watchdog program. */
     private static final Pattern TRANSIENT_ERROR =
             Pattern.compile(
                     "(?m)^belay-leash: .*(temporarily unavailable|allocate memory|open files)");

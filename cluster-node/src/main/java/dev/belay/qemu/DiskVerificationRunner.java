@@ -26,7 +26,6 @@ import org.slf4j.LoggerFactory;
 final class DiskVerificationRunner {
     private static final Logger log = LoggerFactory.getLogger(DiskVerificationRunner.class);
 
-    /** How long a repair waits for a resync to start before it gives up. */
     private static final Duration RESYNC_START_TIMEOUT = Duration.ofMinutes(2);
 
     private static final Duration PEER_LOSS_DETECTION_TIMEOUT = Duration.ofSeconds(2);
@@ -68,7 +67,7 @@ final class DiskVerificationRunner {
         return new ProgressChannel(job);
     }
 
-    /** Returns a problem report for each local VM whose two disk copies are known to differ. */
+    /** Returns a notice for the operator about each VM whose disk copies were found to differ. */
     List<Concern> diskMismatchConcerns() {
         return context.replicas().all().stream()
                 .flatMap(replica -> pairs.find(replica.replicaId()).stream())
@@ -104,8 +103,9 @@ final class DiskVerificationRunner {
     }
 
     /**
-     * Returns the error message for the user. If replication broke down, the verification fails
-     * shortly before the breakdown is detected, so this method waits briefly for the detection.
+     * Returns the error message for the user. This method waits briefly to find out whether
+     * replication was interrupted, because the member's state shows an interruption only after a
+     * delay.
      */
     private String describeFailure(PairMember member, Exception failure, ProgressJob job) {
         boolean replicationWasInterrupted =
@@ -152,6 +152,11 @@ final class DiskVerificationRunner {
                 copiesDiffer && repair && awaitResync(member, job));
     }
 
+    /**
+     * Waits for a resync, and returns whether the copies are in sync again. A resync replaces the
+     * VM's {@link PairMember} object. This method detects the start of the resync by that
+     * replacement.
+     */
     private boolean awaitResync(PairMember previousMember, ProgressJob job) {
         var waitingSince = TimeMark.now();
         while (!job.isCanceled()

@@ -16,8 +16,8 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 final class GrantedLeases {
     /**
-     * Marks an invalidated lease. The entry is kept so that {@link #endAllIncarnations} still
-     * covers its incarnation.
+     * Marks an invalidated lease. The entry is kept because {@link #endAllIncarnations} needs its
+     * key.
      */
     private static final long NO_DEADLINE = 0;
 
@@ -25,8 +25,8 @@ final class GrantedLeases {
     private final Map<Incarnation, Long> deadlines = new ConcurrentHashMap<>();
 
     /**
-     * Incarnations that the server ended by killing all its VMs. They never start a VM or accept a
-     * lease again (safety.md 1).
+     * Incarnations that the server ended by killing all its VMs. An ended incarnation never starts
+     * a VM or accepts a lease again (safety.md 1).
      */
     private final Set<Incarnation> endedIncarnations = ConcurrentHashMap.newKeySet();
 
@@ -54,8 +54,8 @@ final class GrantedLeases {
     }
 
     /**
-     * Returns the lease deadline of the run right's incarnation. Throws if the lease has expired or
-     * is about to expire.
+     * Returns the deadline of the lease under which the VM is to run. Throws if that lease has
+     * expired or is about to expire.
      */
     long requireValidDeadline(ReplicaId replicaId) {
         var deadline =

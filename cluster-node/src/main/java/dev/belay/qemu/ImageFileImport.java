@@ -38,8 +38,9 @@ final class ImageFileImport {
     private static final int CONVERSION_PERCENT = 80;
 
     /**
-     * How long the client's response may be delayed while the required space is calculated. After
-     * that, the job starts, and insufficient space is reported as a job failure.
+     * The longest time that the response to the client waits for the calculation of the required
+     * space. After this time, the import is reported as started. A lack of space then fails the job
+     * instead of the request.
      */
     private static final Duration MAX_RESPONSE_DELAY = Duration.ofSeconds(10);
 
@@ -67,12 +68,11 @@ final class ImageFileImport {
     }
 
     /**
-     * Runs the import and blocks until it has succeeded or been cleaned up. Errors are thrown until
-     * {@code onStarted} is called, and are reported through the job afterward.
-     *
+     * Runs the import and blocks until it has succeeded or been cleaned up. Failures are thrown
+     * until {@code onStarted} is called; later failures are reported through the job.
      * @param onStarted receives the job once the file has passed the initial checks
-     * @param clientTimeout how long to wait for the client to read the job's progress. After that,
-     *     the client has already received an error, so the import is aborted.
+     * @param clientTimeout how long to wait for the client to start reading the job's progress. If
+     * the client has not started by then, its request has failed, and the import is aborted.
      */
     void run(Consumer<ProgressJob> onStarted, Duration clientTimeout)
             throws IOException, InterruptedException {
@@ -147,7 +147,7 @@ final class ImageFileImport {
         throwIfCanceled();
         var progress = new ByteProgress(doneBytes, totalBytes);
         if (fromPercent == 0) {
-            images.recheckFreeSpace(progress); // Only the first phase writes.
+            images.recheckFreeSpace(progress); // Only the first phase uses up disk space.
         }
         job.reporter()
                 .reportBytes(

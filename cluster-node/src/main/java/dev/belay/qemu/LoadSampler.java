@@ -91,7 +91,7 @@ record LoadSampler(QemuSettings settings, ReplicaRegistry replicas) {
                 trafficByDevice.keySet().stream()
                         .filter(name -> Files.exists(Path.of("/sys/class/net", name, "device")))
                         .toList();
-        // A container has only virtual NICs.
+        // Fall back to the virtual NICs, because a container has no physical ones.
         var nics =
                 physicalNics.isEmpty()
                         ? trafficByDevice.keySet().stream()

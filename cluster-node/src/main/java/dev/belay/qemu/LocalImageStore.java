@@ -44,8 +44,8 @@ final class LocalImageStore implements ImageJobs {
     private static final String DAMAGED_SUFFIX = ".damaged";
 
     /**
-     * How long an unused image is kept. A VM creation may still be reading an image that was just
-     * removed from the cluster.
+     * How long an unused image is kept. A VM that is being created may still be reading an image
+     * that was just removed from the cluster.
      */
     private static final Duration UNUSED_RETENTION = Duration.ofMinutes(1);
 
@@ -61,14 +61,14 @@ final class LocalImageStore implements ImageJobs {
     private static final int MAX_CONCURRENT_IMPORTS = 8;
 
     /**
-     * Image file names contain their checksums, so images of several previous clusters cannot
-     * collide here.
+     * Holds the images of clusters that this server has left. Images from different clusters cannot
+     * collide, because each file name contains the image's checksum.
      */
     private static final String PREVIOUS_CLUSTER_DIRECTORY = "before-this-cluster";
 
     /**
-     * How long an import waits for its client to read the progress. A client does so immediately,
-     * unless its request has already timed out.
+     * How long an import waits for its client to start reading progress reports. A client starts
+     * immediately, unless its request has already timed out.
      */
     private static final Duration CLIENT_TIMEOUT = Duration.ofSeconds(30);
 
@@ -220,8 +220,8 @@ final class LocalImageStore implements ImageJobs {
     }
 
     /**
-     * Checks the free space again during a write, because guests and other imports use the same
-     * disk.
+     * Checks that there is space for the next 1% of the image. Free space can shrink during a
+     * write, because guests and other imports use the same disk.
      */
     void recheckFreeSpace(ByteProgress progress) {
         requireFreeSpace(progress.percent() < 100 ? progress.total() / 100 : 0);
@@ -244,7 +244,7 @@ final class LocalImageStore implements ImageJobs {
 
     /** Renames the partial file durably, which makes the image available to VMs. */
     void commit(Path partialFile, ClusterImage image) throws IOException {
-        // An identical image may have been stored here before and marked as unused.
+        // Cancel any pending deletion of an identical image that was stored here earlier.
         unusedSince.remove(paths.file(image));
         Files.move(partialFile, paths.file(image), StandardCopyOption.ATOMIC_MOVE);
         DurableFile.force(paths.root());
@@ -264,9 +264,9 @@ final class LocalImageStore implements ImageJobs {
     }
 
     /**
-     * Moves images from a cluster that this server has left into a subdirectory. The current
-     * cluster has no record of them, so they would otherwise be deleted. The image directory itself
-     * is not moved, because it may be a mount point.
+     * Moves the images of this server's previous cluster into a subdirectory. Otherwise cleanup
+     * would delete them as unused, because the current cluster has no record of them. The image
+     * directory itself may be a mount point, which cannot be moved.
      */
     void archivePreviousClusterImages() throws IOException {
         if (!Files.isDirectory(paths.root())) {

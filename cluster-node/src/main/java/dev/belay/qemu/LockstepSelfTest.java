@@ -41,7 +41,10 @@ final class LockstepSelfTest {
     private static final Duration RETRY_INTERVAL = Duration.ofMinutes(5);
     private static final long POLL_MILLIS = 100;
 
-    /** Needed because threads of the same process cannot wait for each other's file lock. */
+    /**
+     * Taken before the file lock, because threads of the same process cannot wait for each other's
+     * file lock.
+     */
     private static final ReentrantLock IN_PROCESS_LOCK = new ReentrantLock();
 
     private interface LockAttempt {
@@ -65,7 +68,6 @@ final class LockstepSelfTest {
     private final GuestCpu cpu;
     private final String kernelVersion;
 
-    /** How long to wait for another node's lock before logging a warning. */
     private final Duration lockWarningDelay;
 
     private volatile Optional<String> problem;
@@ -129,7 +131,8 @@ final class LockstepSelfTest {
                 return;
             }
         }
-        // Waiting for a file lock would block a virtual thread's carrier.
+        // Use a platform thread, because waiting for a file lock would block a virtual thread's
+        // carrier.
         Threads.daemon("lockstep-proof").start(() -> runUntilPassed(markerDirectory));
     }
 
@@ -138,7 +141,8 @@ final class LockstepSelfTest {
     }
 
     /**
-     * Returns whether the marker exists. If no directory is configured, the test counts as passed.
+     * Returns whether the marker exists. If no marker directory is configured, the test is skipped
+     * and counts as passed.
      */
     private boolean hasPassed(Optional<Path> markerDirectory) {
         return markerDirectory.isEmpty() || Files.exists(markerFile(markerDirectory.get()));
@@ -164,7 +168,6 @@ final class LockstepSelfTest {
         } while (Await.sleepMillis(RETRY_INTERVAL.toMillis()) && isBuildStillInstalled());
     }
 
-    /** Records a failure. A test that has passed stays passed, even if its cleanup fails. */
     private void onFailure(boolean onlyCleanupFailed, String reason) {
         if (onlyCleanupFailed) {
             log.warn(
@@ -234,8 +237,8 @@ final class LockstepSelfTest {
     }
 
     /**
-     * Waits for a lock, and gives up if QEMU is replaced meanwhile. Warns about a long wait,
-     * because a suspended lock owner would otherwise block this node unnoticed.
+     * Waits for a lock, and gives up if the QEMU binary is replaced during the wait. A long wait is
+     * logged as a warning, because a suspended lock owner can block this node indefinitely.
      */
     private void awaitLock(LockAttempt attempt, Supplier<String> lockOwner) throws IOException {
         var warningDeadline = TimeMark.after(lockWarningDelay);

@@ -35,10 +35,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /**
- * One run of the lockstep self-test. Starts a tiny guest without an operating system and brings it
- * into lockstep with a second QEMU on the same server. After a few checkpoints, it kills the
- * primary and checks that the secondary takes over. The trial uses the production code, but
- * separate directories, tap devices and ports. All methods block.
+ * One run of the lockstep self-test. The trial starts a tiny guest without an operating system and
+ * brings it into lockstep with a second QEMU on the same server. After a few checkpoints, the trial
+ * kills the primary and checks that the secondary can continue alone ("go solo"). It uses the
+ * production code, but separate directories, tap devices and ports. All methods block.
  *
  * <p>Watchdog processes stop both QEMUs at the timeout, even if the node process dies.
  */
@@ -91,15 +91,16 @@ final class LockstepTrial implements LockstepSelfTest.Trial {
                             dataDirectory(nodeSettings).resolve(name),
                             nodeSettings.serverName() + " " + name + attempt,
                             "127.0.0.1",
-                            // Disable the liveness port, which would signal to other nodes that a
-                            // VM is running here.
+                            // Disable the liveness port. An open port would signal to other nodes
+                            // that a VM is running here.
                             0,
                             nodeSettings.killBudget(),
                             nodeSettings.timeout(),
                             PairSettings.SELF_TEST,
                             nodeSettings.confinement());
-            // Tap names contain a short hash. Retry if the trial's hash equals the node's hash,
-            // because cleanup would then delete the tap devices of real VMs.
+            // The trial's cleanup finds its taps by a short hash of the trial's server name. If the
+            // node's real name had the same hash, the cleanup would delete the taps of real VMs.
+            // Try names until the hashes differ.
             if (!TapNames.of(settings).equals(TapNames.of(nodeSettings))) {
                 return settings;
             }

@@ -38,8 +38,8 @@ final class PairRegistry {
     private static final Logger log = LoggerFactory.getLogger(PairRegistry.class);
 
     /**
-     * Much shorter than a lease, because watchdog deadlines get no regular extensions while {@link
-     * #keepAliveForRestart} blocks.
+     * Must be much shorter than a lease. While {@link #keepAliveForRestart} blocks, lease renewals
+     * cannot extend the watchdog deadlines.
      */
     private static final Duration KEEP_ALIVE_TIMEOUT = Duration.ofSeconds(1);
 
@@ -56,8 +56,8 @@ final class PairRegistry {
     private final DiskStallDetector stallDetector;
 
     /**
-     * Detects a stall sooner for mirrored guests, which can continue on the other server's copy
-     * instead of waiting.
+     * Uses a shorter timeout than {@link #stallDetector}. A guest with mirrored disks need not wait
+     * for the local disk, because it can switch to the other server's copy.
      */
     private final DiskStallDetector mirroredStallDetector;
 
@@ -94,7 +94,6 @@ final class PairRegistry {
         return state.map(savedState -> register(replica, savedState));
     }
 
-    /** Registers the replica as a pair member in the given state and starts monitoring it. */
     PairMember register(Replica replica, PairState state) {
         var member = new PairMember(settings, replica, diskCopies, packetFilter, listener, state);
         members.put(replica.replicaId(), member);
@@ -130,8 +129,8 @@ final class PairRegistry {
     }
 
     /**
-     * Returns a stage that completes once the secondary is in sync with the given primary.
-     * Thread-safe.
+     * Handles the primary's report that the sync has finished. The returned stage completes once
+     * the secondary confirms that it is in sync. Thread-safe.
      */
     CompletionStage<Void> confirmSync(ReplicaId secondary, ReplicaId primary) {
         var member = members.get(secondary);
@@ -190,7 +189,11 @@ final class PairRegistry {
         return members.values().stream().flatMap(member -> member.statistics().stream()).toList();
     }
 
-    /** Implements {@link dev.belay.replica.PairOperations#onPeerSilent}. Thread-safe. */
+    /**
+     * Handles the loss of heartbeats from the peer's node process, and returns whether the peer
+     * counts as lost. Always returns false for a mirror, whose storage daemon keeps working without
+     * the node process. Thread-safe.
+     */
     boolean onPeerSilent(ReplicaId replicaId) {
         var member = members.get(replicaId);
         if (member != null && member.state().isLockstep()) {
@@ -245,7 +248,7 @@ final class PairRegistry {
         }
     }
 
-    /** Removes the member whose replica has exited. Thread-safe. */
+    /** This method is thread-safe. */
     void onReplicaExited(ReplicaId replicaId) {
         var member = members.remove(replicaId);
         if (member != null) {

@@ -54,10 +54,10 @@ final class PairSyncManager {
     /** Returns the replica's lease deadline, and throws if the lease has expired. */
     private final ToLongFunction<ReplicaId> leaseDeadlineLookup;
 
-    /** Keyed by secondary, since each secondary is used for only one sync. */
+    /** Keyed by secondary, because a secondary normally takes part in only one sync. */
     private final Map<ReplicaId, Sync> syncs = new ConcurrentHashMap<>();
 
-    /** Secondaries whose pair has been dissolved. They must never be synced again. */
+    /** Secondaries whose pair has been dissolved. Such a secondary must never be synced again. */
     private final Set<ReplicaId> retiredSecondaries = ConcurrentHashMap.newKeySet();
 
     PairSyncManager(
@@ -109,8 +109,9 @@ final class PairSyncManager {
      */
     Optional<Sync> tryRegister(ReplicaId primary, ReplicaId secondary) {
         if (isBorrowingMirrorDisks(primary)) {
-            // This guest uses its mirror's disks and is now migrating to the mirror's server. The
-            // secondary is therefore reused, so discard the result of its previous sync.
+            // This guest uses its mirror's disks instead of its own, and is now migrating to the
+            // mirror's server. That is a second sync with the same secondary, so discard the result
+            // of the first.
             syncs.computeIfPresent(
                     secondary, (_, previous) -> previous.result.isDone() ? null : previous);
         }
@@ -187,6 +188,10 @@ final class PairSyncManager {
         syncs.values().forEach(sync -> sync.aborted = true);
     }
 
+    /**
+     * Runs a registered sync. The pair is in stage {@code RAISING} while it syncs, and then in
+     * {@code MIRRORED}, {@code MOVED} (migrated) or {@code LEADING} (lockstep).
+     */
     List<Timing> run(
             Sync sync,
             Replica replica,
@@ -199,8 +204,8 @@ final class PairSyncManager {
         if (existingMember != null
                 && existingMember.state().stage() == PairState.Stage.MOVED
                 && !existingMember.qmp().runState().equals("postmigrate")) {
-            // The saved state says that the guest has migrated, but it was resumed on this server.
-            // The node crashed before it could update the state.
+            // The saved stage says that the guest has migrated, but the stage is stale. The guest
+            // was resumed on this server, and the node crashed before it could update the stage.
             rollBack(existingMember);
             throw new HypervisorException(sync.primary + " has resumed on this server.", true);
         }
@@ -241,8 +246,8 @@ final class PairSyncManager {
                     member.peerLossHandler().throwIfSyncFailed();
                 };
         try {
-            // Saving the TPM state also attaches a writer to the TPM's disk. That must happen
-            // first, because a running copy job would not notice a new writer.
+            // Save the TPM state before the disks are copied. Saving attaches a writer to the TPM's
+            // disk, and a running copy job would not notice a new writer.
             replica.tpmSaver().forceSave();
             if (address.isMirror()) {
                 var timings =

@@ -42,9 +42,8 @@ public final class QemuHypervisor implements AutoCloseable {
 
     /**
      * Creates a hypervisor for a cluster member.
-     *
-     * @param clusterVersion supplies the feature level that is in effect for the whole cluster;
-     *     this node cannot be downgraded below it
+     * @param clusterVersion supplies the feature level that is in effect for the whole cluster.
+     * This node cannot be downgraded below that level.
      */
     public QemuHypervisor(
             QemuSettings settings, PeerQemuBuilds peerBuilds, IntSupplier clusterVersion) {
@@ -83,6 +82,7 @@ public final class QemuHypervisor implements AutoCloseable {
         return new Hypervisor(replicaOperations, pairOperations, inspector);
     }
 
+    /** Returns the queue that limits concurrent large transfers, such as backups and disk syncs. */
     public BulkQueue bulkQueue() {
         return context.bulkQueue();
     }
@@ -139,17 +139,17 @@ public final class QemuHypervisor implements AutoCloseable {
         }
     }
 
-    /** Returns how many lockstep checkpoints the primary has completed. Visible for testing. */
+    /** Used by {@link LockstepTrial} and by tests. */
     long checkpointCount(ReplicaId primary) {
         return pairRegistry.find(primary).map(member -> member.checkpoints().checkpointCount()).orElse(0L);
     }
 
-    /** Returns the QMP connection to the replica's QEMU. Visible for testing. */
+    /** Visible for testing. */
     @Nullable QmpClient qmp(ReplicaId replicaId) {
         return context.replicas().find(replicaId).map(Replica::qmp).orElse(null);
     }
 
-    /** Returns the QMP connection to the replica's storage daemon. Visible for testing. */
+    /** Visible for testing. */
     @Nullable QmpClient storageQmp(ReplicaId replicaId) {
         return context.replicas().find(replicaId).map(Replica::storageQmp).orElse(null);
     }

@@ -92,8 +92,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * Returns the settings for QEMU's command line, with KVM and the sandbox disabled if they do
-     * not work.
+     * Returns the settings for QEMU's command line. Emulation, if allowed, replaces a broken KVM.
+     * The sandbox is disabled if QEMU was built without it.
      */
     QemuSettings effectiveSettings() {
         var usableSettings = acceleratorSelector.effectiveSettings(currentBuild());
@@ -105,8 +105,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * Returns whether QEMU was built with its seccomp sandbox. QEMU's parent, the watchdog process,
-     * applies its own seccomp filter either way.
+     * Returns whether QEMU was built with its seccomp sandbox. Even without that sandbox, a
+     * confined QEMU runs under a seccomp filter that its parent, the watchdog process, applies.
      */
     private boolean hasSandbox() {
         var result =
@@ -127,7 +127,8 @@ public final class QemuInstallation {
     }
 
     /**
-     * Returns why a VM with this CPU level or model cannot run here. Queries QEMU once per model.
+     * Returns why a VM with this CPU level (such as x86-64-v3) or CPU model cannot run here.
+     * Queries QEMU once per model.
      */
     Optional<String> cpuProblem(String levelOrModel) {
         var level = CpuLevel.fromName(levelOrModel);
@@ -165,8 +166,8 @@ public final class QemuInstallation {
 
     /**
      * Throws if the running QEMU uses a different accelerator than {@link #guestCpu} reports. The
-     * cluster pairs servers based on that report, but each QEMU process can fall back to emulation
-     * independently.
+     * two must match, because the cluster pairs servers by their reported accelerator. A mismatch
+     * occurs when a QEMU process falls back to emulation.
      */
     void requireReportedAccelerator(ReplicaId replicaId, PairQmp qmp) {
         var usedAccelerator = qmp.run("query-accelerators").path("enabled").asText();
@@ -353,7 +354,8 @@ public final class QemuInstallation {
 
     /**
      * Returns the versioned machine type behind an alias such as {@code pc}. A VM must have the
-     * same machine type on servers with different QEMU versions.
+     * same machine type on every server. An alias cannot ensure that, because its meaning depends
+     * on the QEMU version.
      */
     String machineType(Firmware firmware) {
         var binary = settings.qemuBinary();

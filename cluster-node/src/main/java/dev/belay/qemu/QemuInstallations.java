@@ -35,10 +35,13 @@ import java.util.stream.Stream;
  * Chooses among the QEMU builds that Belay's packages install side by side, each in an immutable
  * directory {@code qemu-BUILD}.
  *
- * <p>A VM starts on the newest build that all servers have, so that any server can host its
- * secondary. A lockstep secondary uses the same build as its primary, and a live migration upgrades
- * the VM to the newest build. A QEMU that does not come from Belay's packages has no build name and
- * is the only choice.
+ * <p>A lockstep secondary uses its primary's build, or else another build of the same QEMU version.
+ * A VM therefore starts on the newest build that all servers have, so that any server can host its
+ * secondary. A live migration upgrades the VM to the newest common build, if the versions are
+ * compatible.
+ *
+ * <p>If the configured QEMU is not from Belay's packages, it has no build name and is used for
+ * every VM.
  */
 final class QemuInstallations implements QemuBuilds {
     private static final String DIRECTORY_PREFIX = "qemu-";
@@ -50,8 +53,8 @@ final class QemuInstallations implements QemuBuilds {
     private static final String MARKER_FILE = "build";
 
     /**
-     * Older Belay versions do not report machine types, and refuse to migrate a VM to another QEMU
-     * version.
+     * Below this cluster version, a migration cannot upgrade QEMU: older nodes do not report
+     * machine types, and refuse to migrate a VM to another QEMU version.
      */
     private static final int MIN_CLUSTER_VERSION_FOR_QEMU_UPGRADE = 4;
 
@@ -77,7 +80,10 @@ final class QemuInstallations implements QemuBuilds {
         this.replicas = replicas;
     }
 
-    /** Returns the QEMU on which to start a VM. This method returns quickly. */
+    /**
+     * Returns the newest QEMU that all servers have, or the configured QEMU if they have none in
+     * common. This method returns quickly.
+     */
     QemuInstallation forNewVm() {
         return usableBuilds().stream()
                 .filter(peerBuilds::isUsableOnAllPeers)
@@ -125,6 +131,10 @@ final class QemuInstallations implements QemuBuilds {
                 : peerBuilds.machineType(replica);
     }
 
+    /**
+     * Returns the primary's build, or else another build of the same QEMU version. Throws if
+     * neither is available.
+     */
     private QemuInstallation requireSameBuildOrVersion(ReplicaId primary, Optional<String> primaryBuild) {
         var localQemu = primaryBuild.isEmpty() ? Optional.of(forNewVm()) : find(primaryBuild.get());
         return localQemu
@@ -181,8 +191,8 @@ final class QemuInstallations implements QemuBuilds {
     }
 
     /**
-     * Omits builds that are newer than the configured QEMU. Such builds are left behind when Belay
-     * is downgraded.
+     * Returns the configured build and all older builds, newest first. Newer builds, which are left
+     * behind when Belay is downgraded, are omitted.
      */
     @Override
     public List<String> usableBuilds() {
@@ -272,7 +282,8 @@ final class QemuInstallations implements QemuBuilds {
     }
 
     /**
-     * Lists the build directories, or nothing if the configured QEMU is not from Belay's packages.
+     * Returns the directories of all builds, or an empty list if the configured QEMU is not from
+     * Belay's packages.
      */
     private List<Path> buildDirectories() {
         var program = configuredQemu.settings().qemuBinary();
@@ -286,7 +297,10 @@ final class QemuInstallations implements QemuBuilds {
         }
     }
 
-    /** Returns the build's timestamp. A directory that is being deleted counts as the oldest. */
+    /**
+     * Returns when a build was packaged. A directory that is being deleted counts as the oldest
+     * build.
+     */
     private static FileTime buildTime(Path directory) {
         try {
             return Files.getLastModifiedTime(directory.resolve(MARKER_FILE));

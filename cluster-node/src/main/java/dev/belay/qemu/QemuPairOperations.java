@@ -27,9 +27,11 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Implements {@link PairOperations} for QEMU. A pair consists of two replicas (processes) of one VM
- * on different servers, and is used for lockstep, disk mirroring or live migration. Lockstep
- * replicas vouch for each other: each confirms that the pair is intact, which lets its peer keep
- * running without a lease.
+ * on different servers, and is used for lockstep, disk mirroring or live migration. When a pair
+ * splits, the winner goes solo: it continues alone.
+ *
+ * <p>Lockstep replicas vouch for each other: each confirms that the pair is intact, which lets its
+ * peer keep running without a lease.
  */
 final class QemuPairOperations implements PairOperations {
     private static final Logger log = LoggerFactory.getLogger(QemuPairOperations.class);
@@ -127,8 +129,8 @@ final class QemuPairOperations implements PairOperations {
     }
 
     /**
-     * Turns a mirror into a migration target, or back into a plain mirror. This is needed when a
-     * remote guest has borrowed (switched to) the mirror's disks and migrates to this server.
+     * Turns a mirror into a migration target, or back into a plain mirror. The mirror cannot simply
+     * be replaced, because the migrating guest may be running on ("borrowing") its disks.
      */
     private void repurposeMirror(
             PairMember mirror,
@@ -150,8 +152,9 @@ final class QemuPairOperations implements PairOperations {
                                     context.installations().forPeerOf(primary, purpose, spec))
                             .startTargetOnMirror(context.tapNames().taps(spec)));
         } else {
-            // Terminate the target QEMU before changing the address. A plain mirror is assumed to
-            // have no QEMU, so nothing would check for it later.
+            // Terminate the target QEMU before storing the new address. Once that address is
+            // stored, the replica counts as a plain mirror, and nothing would clean up a leftover
+            // QEMU.
             replica.removeMigrationTarget();
             mirror.setSecondaryAddress(
                     PairAddress.forMirror(
@@ -195,8 +198,8 @@ final class QemuPairOperations implements PairOperations {
                     .replicationObstacle()
                     .or(replica.libvirt()::externalChangeWarning)
                     .ifPresent(reason -> {
-                        // The running guest differs from its specification. The secondary is built
-                        // from the specification, so the two would not match.
+                        // The running guest differs from its specification. A secondary built from
+                        // that specification would not match the running guest.
                         throw new HypervisorException(reason, false);
                     });
             if (replica.spec().adopted().isEmpty()) {
@@ -248,8 +251,8 @@ final class QemuPairOperations implements PairOperations {
     }
 
     /**
-     * Bypasses the VM's work queue, so that an unplanned failover does not have to wait for the
-     * checkpoint.
+     * Forces a checkpoint outside the VM's work queue, so that an unplanned failover does not have
+     * to wait for the checkpoint.
      */
     @Override
     public CompletionStage<Void> forceCheckpoint(ReplicaId primary, ReplicaId secondary) {
@@ -305,9 +308,9 @@ final class QemuPairOperations implements PairOperations {
     }
 
     /**
-     * Returns whether the replica's packet filter is in the wrong mode. A lockstep replica never
-     * needs an update: regardless of the protection level, its filter passes only traffic that QEMU
-     * can compare between the two replicas.
+     * Returns whether the replica's packet filter is in the wrong mode for the protection level.
+     * Returns false for a lockstep replica. At every level, a lockstep replica's filter passes only
+     * the traffic that QEMU can compare between the two replicas.
      */
     private boolean needsFilterUpdate(ReplicaId replicaId, boolean passOnlyComparedTraffic) {
         return context.replicas()

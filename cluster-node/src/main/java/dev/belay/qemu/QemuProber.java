@@ -40,8 +40,8 @@ final class QemuProber {
     private static final Duration MAX_RETRY_DELAY = Duration.ofMinutes(5);
 
     /**
-     * Older Belay versions report only the CPU model and compare descriptions for equality, so
-     * extra details would look like a different CPU.
+     * Below this cluster version, only the CPU model is reported. Nodes with an older Belay version
+     * compare CPU descriptions as strings, so extra details would look like a different CPU.
      */
     private static final int CPU_DETAILS_MIN_CLUSTER_VERSION = 3;
 
@@ -97,8 +97,8 @@ final class QemuProber {
     }
 
     /**
-     * Returns the result of the latest probe without blocking. Starts a probe in the background if
-     * that result is missing or outdated.
+     * Describes the installed QEMU without waiting for a probe. If the last result is missing or
+     * outdated, this method starts a probe in the background and may return empty.
      */
     Optional<QemuInfo> currentInfo() {
         var installation = installations.forNewVm();
@@ -187,9 +187,9 @@ final class QemuProber {
     }
 
     /**
-     * Returns a VM-specific reason why lockstep is unavailable on this server; {@link #currentInfo}
-     * reports the general reasons. The first UEFI VM triggers an additional self-test. This method
-     * blocks briefly.
+     * Returns why this particular VM cannot use lockstep on this server. Reasons that apply to all
+     * VMs are reported by {@link #currentInfo} instead. The first UEFI VM triggers an additional
+     * self-test. This method blocks briefly.
      */
     Optional<String> lockstepProblem(VmSpec spec) {
         if (spec.firmware() != Firmware.UEFI) {
@@ -228,8 +228,8 @@ final class QemuProber {
     }
 
     /**
-     * Throws if the running QEMU is incompatible with the secondary's QEMU. The secondary uses the
-     * current QEMU version and settings, which may have changed since the guest started.
+     * Throws if the running QEMU is incompatible with the secondary's QEMU. The installed builds or
+     * the settings may have changed since the guest started.
      */
     void requireCompatibleWithSecondary(Replica replica, ReplicaId secondary, PairPurpose purpose) {
         var consequence =
@@ -302,7 +302,6 @@ final class QemuProber {
                                 .formatted(runningCpu, cpuOption));
     }
 
-    /** Returns the option's value, or an empty string if the option is absent. */
     private static String optionValue(List<String> commandLine, String name) {
         var index = commandLine.indexOf(name);
         return index < 0 || index + 1 >= commandLine.size() ? "" : commandLine.get(index + 1);

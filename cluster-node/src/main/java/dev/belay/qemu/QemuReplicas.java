@@ -165,8 +165,8 @@ final class QemuReplicas implements Replicas {
 
     @Override
     public CompletionStage<Void> growDisks(ReplicaId replicaId, List<DiskSpec> disks) {
-        // A resize must not overlap with a backup, because it replaces the QEMU block nodes to
-        // which the backup's snapshot is attached.
+        // A resize must not overlap with a backup. The backup's snapshot is attached to QEMU block
+        // nodes that the resize replaces.
         if (!context.vmsInBackupOrResize().add(replicaId.vm())) {
             return CompletableFuture.failedFuture(
                     new HypervisorException("A backup or resize is in progress.", false));
@@ -212,6 +212,11 @@ final class QemuReplicas implements Replicas {
         launcher.cancelDiskCopy(replicaId);
     }
 
+    /**
+     * Applies a lease grant: until the deadline, the watchdogs let the replicas run and the packet
+     * filter passes their output. The grant covers only replicas that were started in the given
+     * incarnation (generation) of this server.
+     */
     @Override
     public void extendDeadline(Incarnation incarnation, long deadline) {
         if (!context.leases().recordGrant(incarnation, deadline)) {

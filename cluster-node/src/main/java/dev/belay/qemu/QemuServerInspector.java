@@ -43,7 +43,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Implements {@link ServerInspector} for a server that runs QEMU. */
+/**
+ * Answers queries about a server that runs QEMU, such as whether it can run a given VM, which disk
+ * copies it holds and how busy it is. It also opens guest consoles and starts backups and disk
+ * verifications.
+ */
 final class QemuServerInspector implements ServerInspector {
     private static final Logger log = LoggerFactory.getLogger(QemuServerInspector.class);
     private static final Duration TRIAL_START_TIMEOUT = Duration.ofSeconds(5);
@@ -85,13 +89,14 @@ final class QemuServerInspector implements ServerInspector {
      * Returns the result of the installation check. The first call starts the check and blocks
      * until it is done.
      *
-     * <p>The check does not run at startup because it launches QEMU several times. That would delay
-     * reattaching to the running VMs, and their lease could expire in the meantime.
+     * <p>The check is slow, because it launches QEMU several times. Running it at startup would
+     * delay reattaching to the running VMs, and their lease could expire in the meantime.
      */
     @Override
     public List<String> installationProblems() {
         if (installationCheckStarted.compareAndSet(false, true)) {
-            // Test confinement now, so that the first failover does not have to wait for the test.
+            // Test now whether QEMU can run with reduced privileges, so that the first failover
+            // does not have to wait for that test.
             VmWorkQueue.runInBackground("test confinement", context.confinement()::shouldConfine);
             VmWorkQueue.runInBackground(
                             "check the installation", context.configuredInstallation()::problems)
@@ -169,8 +174,8 @@ final class QemuServerInspector implements ServerInspector {
                     if (!installationProblems.isEmpty()) {
                         return installationProblems;
                     }
-                    // Trigger the lockstep self-test now, so that its result is ready when the VM
-                    // needs a secondary.
+                    // A UEFI VM needs an additional lockstep self-test. Trigger that test now, so
+                    // that its result is ready when the VM needs a secondary.
                     prober.lockstepProblem(spec);
                     var problems =
                             specCheckCache.problems(
@@ -182,9 +187,11 @@ final class QemuServerInspector implements ServerInspector {
     }
 
     /**
-     * Returns the problem, if any, from the trial start of an adopted (libvirt-defined) VM; see
-     * {@link StartReadiness}. Waits briefly for a pending trial, because the next eligibility check
-     * will not happen soon.
+     * Returns the error from the trial start, a test of whether an adopted libvirt VM can run here.
+     * A trial that passed yields a message only if the VM's definition was edited outside Belay.
+     *
+     * <p>This method waits briefly for a pending trial. Otherwise the result would go unreported
+     * until the next eligibility check, which is much later.
      */
     private Optional<String> trialStartProblem(AdoptedDomain domain) {
         Await.until(
@@ -292,6 +299,7 @@ final class QemuServerInspector implements ServerInspector {
         return transfers;
     }
 
+    /** Returns the disk problems that the operator should see. */
     @Override
     public List<Concern> concerns(ServerName self) {
         var concerns = new ArrayList<>(verificationRunner.diskMismatchConcerns());

@@ -26,11 +26,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Starts replicas (VM processes), one at a time per VM. A stop request cancels all queued or
+ * Starts replicas (VM processes), one at a time per VM. A stop request can abort both queued and
  * running start attempts.
  */
 final class ReplicaLauncher {
-    /** A cancelable attempt to start a replica. */
     static final class StartAttempt {
         private final ReplicaId replicaId;
         private volatile boolean aborted;
@@ -179,7 +178,8 @@ final class ReplicaLauncher {
                         files,
                         context.cleaner(),
                         listener);
-        // Register the replica now, so that leases granted during startup reach its watchdogs.
+        // Register the replica now, so that its watchdogs receive the lease renewals that arrive
+        // during startup.
         context.replicas().add(replica);
         try {
             steps.run(newStartSequence(replica, attempt, installation));

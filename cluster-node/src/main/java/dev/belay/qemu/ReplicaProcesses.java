@@ -61,8 +61,8 @@ record ReplicaProcesses(
     }
 
     /**
-     * Launches a process and records it in the manifest. The role is marked as starting meanwhile,
-     * so that the new watchdog receives lease renewals even during a slow launch.
+     * Launches a process and records it in the manifest. Meanwhile the process is marked as
+     * starting, so that its watchdog receives lease renewals even during a slow launch.
      */
     private void launchWatched(Role role, Supplier<Manifest.WatchedProcess> launch)
             throws IOException {
@@ -85,8 +85,8 @@ record ReplicaProcesses(
     }
 
     /**
-     * Waits for the socket to appear. Also polls the watchdog's status, so that an early exit is
-     * reported before the timeout.
+     * Waits for the socket to appear. Fails early if the watchdog's status shows that the process
+     * has exited.
      */
     void awaitSocket(String programName, Role role, Path socket) {
         var deadline = TimeMark.after(settings.timeout());

@@ -33,9 +33,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Recovers the replicas (VM processes) that an earlier node process left in the run directory.
- * Reattaches to running replicas and cleans up after exited replicas. A replica's watchdog pauses
- * it at a deadline, so lease renewals must keep extending that deadline during recovery.
+ * Recovers the replicas (VM processes) that an earlier node process left in the run directory. It
+ * reattaches to running replicas and cleans up after exited ones. A replica may be a member of a
+ * pair, which mirrors, migrates or runs the VM in lockstep between two servers.
+ *
+ * <p>Each replica has a watchdog that pauses it when the server's lease expires, so lease renewals
+ * must keep reaching the watchdogs during recovery.
  */
 final class ReplicaReattacher {
     private static final Logger log = LoggerFactory.getLogger(ReplicaReattacher.class);
@@ -122,7 +125,6 @@ final class ReplicaReattacher {
         return statuses.stream().flatMap(status -> Await.result(status).stream()).toList();
     }
 
-    /** Reattaches to the replica and returns its status, or returns empty if it is not running. */
     private Optional<ReplicaStatus> reattachIfAlive(ReplicaFiles files, Manifest manifest) {
         var registered = context.replicas().find(manifest.replicaId());
         if (registered.isPresent()) {
@@ -156,7 +158,8 @@ final class ReplicaReattacher {
                             .filter(pairMember -> pairMember.state().hasCompletedSync())
                             .ifPresent(this::resumeHoldingIpv6);
                     member.filter(PairMember::isBorrowingMirrorDisks).ifPresent(this::resumeOnMirrorDisks);
-                    // Any backup in progress lost its client when the earlier node process exited.
+                    // Remove any snapshot left by a backup that was aborted when the earlier node
+                    // process exited.
                     Backup.removeStaleSnapshot(
                             replica,
                             () -> context.vmsInBackupOrResize().contains(replica.replicaId().vm()));
@@ -218,7 +221,8 @@ final class ReplicaReattacher {
         try {
             return pairs.reattach(replica);
         } catch (IOException e) {
-            // The replica may be a secondary, so block its output until an operator intervenes.
+            // The replica may be a secondary, which must not send to the network. Block its output
+            // until an operator intervenes.
             context.packetFilter().mute(replica.taps());
             log.error(
                     "{}: cannot read the replication state, so its network output is blocked. Stop and start the VM.",
@@ -244,6 +248,7 @@ final class ReplicaReattacher {
         }
     }
 
+    /** Rolls back a sync (stage RAISING) that the node restart interrupted. */
     private void rollBackInterruptedSync(PairMember member) {
         try {
             context.workQueue()
@@ -260,7 +265,8 @@ final class ReplicaReattacher {
 
     /**
      * Cleans up after a replica that has exited. If that fails, the replica counts as running until
-     * a retry succeeds, and the other replicas are still reattached.
+     * a retry succeeds. The error is only logged, so that it does not stop the other replicas from
+     * being reattached.
      */
     private Optional<ReplicaStatus> cleanUpOrScheduleRetry(ReplicaFiles files) {
         try {
@@ -307,7 +313,8 @@ final class ReplicaReattacher {
     private Optional<ReplicaStatus> cleanUp(ReplicaFiles files) throws IOException {
         var manifest = readManifest(files);
         if (manifest.isEmpty()) {
-            // Without a complete manifest, no process was ever started.
+            // The manifest is missing or unreadable. It is written before any process starts, so
+            // normally no process was started.
             context.cleaner().killAndRemove(files, manifest);
             files.delete();
             return Optional.empty();
@@ -317,8 +324,8 @@ final class ReplicaReattacher {
     }
 
     /**
-     * Records the exit of a replica. Either the replica terminated while the node process was down,
-     * or its startup was interrupted.
+     * Handles a replica that terminated while the node process was down, or whose startup was
+     * interrupted.
      */
     private ReplicaStatus cleanUpAndRecordExit(Replica replica) throws IOException {
         var files = replica.files();
@@ -332,8 +339,8 @@ final class ReplicaReattacher {
             manifest = manifest.toEnded(exitReason);
             manifest.write(files.manifest());
         } else {
-            // The earlier node process may have kept the tap devices for a restart of the VM and
-            // then died.
+            // The earlier node process may have kept the tap devices for a VM restart, and then
+            // died before that restart.
             context.cleaner().removeTaps(manifest);
         }
         return new ReplicaStatus(manifest.replicaId(), false, manifest.exitReason().orElse("ended"));

@@ -54,8 +54,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the steps that start one replica, which is a VM's set of processes on this server. The
- * sequence stops early if it is aborted or if the server's lease (its permission to run VMs)
- * expires. All methods block.
+ * sequence stops early if it is aborted or if the server's lease expires. All methods block.
  */
 final class ReplicaStartSequence {
     private static final Logger log = LoggerFactory.getLogger(ReplicaStartSequence.class);
@@ -77,6 +76,7 @@ final class ReplicaStartSequence {
     /** Supplies the latest lease deadline. Throws if the lease has expired. */
     private final LongSupplier leaseDeadline;
 
+    /** Throws if the start has been aborted. */
     private final Runnable abortCheck;
     private final DiskFiles diskFiles;
     private final QueuedCopyTracker copyTracker;
@@ -86,17 +86,16 @@ final class ReplicaStartSequence {
     private final int clusterVersion;
 
     /**
-     * Identifies an older local copy of the disks that allows a partial resync; see {@link
-     * DiskCopyFiles#prepareForSync}.
+     * The epoch of the sync that produced the existing local disk copies. Empty if the copies are
+     * new or their state is unknown. See {@link DiskCopyFiles#prepareForSync}.
      */
     private Optional<Epoch> baseEpoch = Optional.empty();
 
-    /** True once the guest's CPUs may have started. */
     private boolean guestMayHaveRun;
 
     /**
-     * Whether the processes run with reduced privileges. This is decided once, because the tap
-     * devices must be created to match.
+     * Whether the processes run with reduced privileges. This is decided only once, because the tap
+     * devices and the processes must use the same setting.
      */
     private boolean confined;
 
@@ -126,7 +125,8 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Starts a standalone VM and returns once the guest's CPUs are running. Cleans up on failure.
+     * Starts a VM without a peer and returns once the guest's CPUs are running. A VM that Belay
+     * adopted from libvirt is launched through libvirt. Cleans up on failure.
      */
     void runStandalone(DiskHistory history) throws IOException {
         runWithRollback(
@@ -235,11 +235,12 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Prepares the disks now if any disk is new. Otherwise the returned preparer does so while the
-     * storage daemon starts.
+     * If any disk is new, prepares the disks now and returns a no-op. Otherwise, returns a preparer
+     * that runs while the storage daemon starts.
      *
-     * <p>Creating a disk can take hours, so it must not overlap with the daemon's start: even a
-     * brief loss of the lease kills a starting daemon, and the copy would have to be redone.
+     * <p>Creating a disk can take hours. If the daemon were running during that time, even a brief
+     * loss of the lease would kill the daemon and fail the start. The disk would then have to be
+     * created again.
      */
     private DiskPreparer prepareDisksNowOrDefer(DiskHistory history) throws IOException {
         if (history.hasRun() && history.newDiskNames().isEmpty()) {
@@ -270,8 +271,8 @@ final class ReplicaStartSequence {
         replica.onGuestStarting();
         guestMayHaveRun = true;
         guest.resume();
-        // Mark the replica as running only after the resume. If the node crashed between the two
-        // steps in the opposite order, the Xen domain would stay paused.
+        // Resume before saving the manifest. In the opposite order, a node crash between the two
+        // steps would leave the Xen domain paused.
         replica.saveManifest(replica.manifest().toRunning());
         if (!replica.markRunning()) {
             throw processes.earlyExitError("The storage daemon", Role.STORAGE);
@@ -335,7 +336,9 @@ final class ReplicaStartSequence {
 
     /**
      * Creates tap devices whose output is blocked. They are not attached to their bridges, because
-     * the guest is still using the same addresses on the other server.
+     * the guest still uses its addresses on the primary's server.
+     * @param dropIncomparableTraffic whether to drop traffic that lockstep cannot compare between
+     * replicas
      */
     private void createMutedTaps(boolean dropIncomparableTraffic) {
         recreateTaps(replica.taps(), dropIncomparableTraffic);
@@ -395,9 +398,8 @@ final class ReplicaStartSequence {
     }
 
     /**
-     * Adds a migration target QEMU to this mirror. The remote guest is already using the mirror's
-     * disks and is about to migrate here. On failure, the mirror is unchanged.
-     *
+     * Starts a QEMU on this mirror to receive a migration. The guest runs on another server but is
+     * already using the mirror's disks. On failure, the mirror is unchanged.
      * @return the address on which the target listens
      */
     PairAddress startTargetOnMirror(List<String> taps) throws IOException {
@@ -417,7 +419,6 @@ final class ReplicaStartSequence {
         }
     }
 
-    /** Recreates the taps and their packet filter rules, replacing any existing ones. */
     private void recreateTaps(List<String> taps, boolean dropIncomparableTraffic) {
         Taps.delete(taps);
         packetFilter.uninstall(taps);
@@ -427,7 +428,7 @@ final class ReplicaStartSequence {
 
     /**
      * Installs the packet filter, then attaches the tap devices to their bridges. Devices from the
-     * VM's previous replica are reused; their output stays blocked.
+     * VM's previous replica are reused where possible; their output stays blocked.
      */
     private void connectNetwork(VmSpec spec) {
         boolean dropIncomparableTraffic = spec.level() == ProtectionLevel.SYSTEM;

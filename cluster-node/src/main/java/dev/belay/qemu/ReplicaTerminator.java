@@ -39,13 +39,13 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Waits for the VM's queued work, then terminates its replicas up to the given epoch.
-     *
+     * Terminates the VM's replicas up to and including the given epoch. This method blocks, and
+     * also waits for any task that holds the VM's lock.
      * @return a message if a guest ignored the shutdown request and had to be killed
      */
     Optional<String> stop(VmName vm, Epoch maxEpoch, StopMode mode) throws IOException {
-        // Do this outside the work queue, where earlier work may be stuck waiting for the replicas'
-        // disks.
+        // Hasten the shutdown before entering the work queue, because earlier work there may be
+        // stuck waiting for the replicas' disks.
         context.replicas().all().stream()
                 .filter(replica -> replica.replicaId().vm().equals(vm))
                 .filter(replica -> !replica.replicaId().epoch().isAfter(maxEpoch))
@@ -54,8 +54,8 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Speeds up a graceful shutdown that is already in progress. {@code LEAVE} shortens its
-     * timeout, and {@code KILL} ends it immediately.
+     * Kills the replica or shortens a shutdown in progress, depending on the mode. {@code LEAVE}
+     * means that the server itself is shutting down.
      */
     private static void hastenShutdown(Replica replica, StopMode mode) {
         switch (mode) {
@@ -122,8 +122,8 @@ final class ReplicaTerminator {
     }
 
     /**
-     * Kills every process that Belay started on this server, and removes the taps, packet filter
-     * and stale files.
+     * Kills the processes of all replicas on this server, and removes the taps, packet filter and
+     * stale files.
      */
     void killAllAndCleanUp() throws IOException {
         // Kill outside the work queue first, to unblock any work that is waiting for these

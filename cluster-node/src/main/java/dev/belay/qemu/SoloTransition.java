@@ -98,6 +98,10 @@ final class SoloTransition {
         return new MigrationTarget(settings, member.replica(), member.qmp());
     }
 
+    /**
+     * Throws if the member is only a disk mirror, or is a lockstep secondary that never reached
+     * lockstep. This method does not check a migration target.
+     */
     private static void requireGuestState(PairMember member) {
         if (member.state().secondaryAddress().isMirror()) {
             throw new HypervisorException(
@@ -117,6 +121,7 @@ final class SoloTransition {
         }
     }
 
+    /** Lets the guest's packets through the packet filter until the lease deadline. */
     private void unblockNetworkOutput(Replica replica) {
         packetFilter.unmute(replica.taps());
         packetFilter.openAndWait(replica.taps(), leaseDeadline.applyAsLong(replica.replicaId()));

@@ -42,6 +42,7 @@ public final class SpecCheck {
     private static final Pattern INTERFACE_NAME = Pattern.compile("[A-Za-z0-9_.-]{1,15}");
     private static final Pattern DISK_NAME = Pattern.compile("[A-Za-z0-9-]{1,40}");
     private static final int GUEST_MTU = 1500;
+    /** Socket paths contain the epoch, so their length is checked with a large epoch. */
     private static final Epoch WORST_CASE_EPOCH = new Epoch(1_000_000);
 
     private final QemuSettings settings;
@@ -59,7 +60,7 @@ public final class SpecCheck {
     }
 
     /**
-     * Returns the errors that make the specification invalid on any server. Must be called before
+     * Returns the specification's errors that do not depend on the server. Must be called before
      * every start, because the specification's values end up in command lines.
      */
     public static List<String> validate(VmSpec spec) {
@@ -223,9 +224,11 @@ public final class SpecCheck {
     }
 
     /**
-     * Returns the problems and warnings for a VM that is about to be created or changed. The
-     * additional checks are not part of {@link #problems}, because they must not prevent an
-     * existing VM from restarting. This method blocks.
+     * Returns the problems and warnings for a VM that is about to be created or changed. This
+     * method blocks.
+     *
+     * <p>It runs more checks than {@link #problems}. That method omits them so that they never keep
+     * an existing VM from restarting.
      */
     EligibilityReport checkNewOrChanged(VmSpec spec) {
         var problems = new ArrayList<>(problems(spec));
@@ -267,7 +270,8 @@ public final class SpecCheck {
         }
         var disk = withDetectedFormat(BootOrder.firstAttachedDisk(spec).orElseThrow());
         var layout = BootLayout.of(settings, disk.path().orElseThrow(), disk.format());
-        // With an ISO inserted, the user may be about to install another operating system.
+        // While an ISO is inserted, a mismatch between disk and firmware is not fatal. The user may
+        // be about to install another operating system.
         boolean isMismatchFatal =
                 layout == BootLayout.UEFI_ONLY
                         && spec.cdroms().stream().allMatch(drive -> drive.image().isEmpty());

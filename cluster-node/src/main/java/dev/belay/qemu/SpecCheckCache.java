@@ -25,10 +25,13 @@ import java.util.stream.Stream;
  * to a disk do not invalidate an entry.
  */
 final class SpecCheckCache {
-    /** Even a successful result expires, because not every new problem changes the fingerprint. */
+    /**
+     * Even a successful result expires, because a problem can arise without any file or bridge
+     * being replaced.
+     */
     private static final Duration SUCCESS_TTL = Duration.ofMinutes(5);
 
-    /** Short, because an operator may be fixing the problem. */
+    /** Failures expire quickly, because an operator may be fixing the problem. */
     private static final Duration FAILURE_TTL = Duration.ofSeconds(30);
 
     private record Entry(
@@ -50,7 +53,7 @@ final class SpecCheckCache {
         this.nanoClock = nanoClock;
     }
 
-    /** Returns the VM's problems. This method blocks. */
+    /** This method blocks. */
     List<String> problems(VmSpec spec) {
         var fingerprint = fingerprint(spec);
         long now = nanoClock.getAsLong();

@@ -12,8 +12,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Streams an image file to another server at a limited rate, because cluster messages and disk
- * replication use the same network.
+ * Streams an image file to another server. The rate is limited to leave bandwidth for cluster
+ * messages and disk replication, which use the same network.
  */
 final class ThrottledImageChannel implements DataChannel {
     private static final int BLOCK_BYTES = 64 * 1024;
@@ -33,6 +33,10 @@ final class ThrottledImageChannel implements DataChannel {
         this.onClose = onClose;
     }
 
+    /**
+     * Returns the next block once it is due. A reader that has fallen behind may catch up by at
+     * most one second's worth of data.
+     */
     @Override
     public byte[] read() throws IOException {
         long waitNanos = nextBlockAtNanos - System.nanoTime();

@@ -29,9 +29,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Checks that a VM's TPM emulator (swtpm) works on this server by running the emulator alone, with
- * the same reduced privileges as in production. This is needed for adopted VMs, which libvirt
- * defines and Belay manages. All methods block.
+ * Checks that an adopted VM's TPM emulator (swtpm) works on this server. An adopted VM is defined
+ * in libvirt and managed by Belay. The check runs the emulator without the VM, but with the same
+ * reduced privileges as in production. All methods block.
  */
 public final class TrialTpm implements Closeable {
     /** The watchdog terminates the emulator after this time, even if the node has exited. */

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs tasks for the same VM one at a time, in no guaranteed order, and tasks for different VMs in
- * parallel. Asynchronous tasks run on virtual threads.
+ * Runs at most one task at a time for each VM, using a per-VM lock. Waiting tasks may run in any
+ * order. Tasks for different VMs run in parallel. Asynchronous tasks run on virtual threads.
  */
 final class VmWorkQueue {
     private static final Logger log = LoggerFactory.getLogger(VmWorkQueue.class);
@@ -31,15 +31,13 @@ final class VmWorkQueue {
     private final Map<VmName, ReentrantLock> locks = new ConcurrentHashMap<>();
 
     /**
-     * Runs the work asynchronously under the VM's lock.
-     *
+     * Runs the task asynchronously under the VM's lock.
      * @param description a verb phrase that completes the error message "Could not ..."
      */
     <T> CompletionStage<T> submit(String description, VmName vm, Task<T> task) {
         return runInBackground(description, () -> runExclusively(vm, task));
     }
 
-    /** Like {@link #submit}, for a task without a result. */
     CompletionStage<Void> submitVoid(String description, VmName vm, VoidTask task) {
         return runInBackground(
                 description,
@@ -49,7 +47,7 @@ final class VmWorkQueue {
                 });
     }
 
-    /** Waits for the VM's lock and runs the work on the calling thread. */
+    /** Waits for the VM's lock and runs the task on the calling thread. */
     <T> T runExclusively(VmName vm, Task<T> task) throws IOException {
         var lock = locks.computeIfAbsent(vm, _ -> new ReentrantLock());
         lock.lock();
@@ -61,7 +59,7 @@ final class VmWorkQueue {
     }
 
     /**
-     * Runs the step on the calling thread under the VM's lock. Returns false without running it if
+     * Runs the task on the calling thread under the VM's lock. Returns false without running it if
      * the lock is not acquired in time.
      */
     boolean tryRunExclusively(Duration timeout, VmName vm, VoidTask task) throws IOException {
@@ -91,7 +89,7 @@ final class VmWorkQueue {
                 });
     }
 
-    /** Runs the work asynchronously, without taking any VM's lock. */
+    /** Runs the task asynchronously, without taking any VM's lock. */
     static <T> CompletionStage<T> runInBackground(String description, Task<T> task) {
         var result = new CompletableFuture<T>();
         Thread.ofVirtual()

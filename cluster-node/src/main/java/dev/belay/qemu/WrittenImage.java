@@ -30,9 +30,8 @@ record WrittenImage(long bytes, String checksum) {
     private static final long MAX_UNFLUSHED_BYTES = 16L << 20;
 
     /**
-     * Copies the stream to a new file and flushes the file to disk.
-     *
-     * @param expectedBytes copying stops once this size has been exceeded
+     * Copies the stream to a new file and flushes the file to disk. Copying stops early if the
+     * stream is longer than {@code expectedBytes}.
      * @param progress receives the number of bytes written so far, after each block
      */
     static WrittenImage copy(InputStream from, Path to, long expectedBytes, LongConsumer progress)

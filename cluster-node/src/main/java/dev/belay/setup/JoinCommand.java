@@ -28,7 +28,11 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Implements {@code belay join}, which adds this machine to an existing cluster. */
+/**
+ * Implements {@code belay join}, which adds this machine to an existing cluster. It sends the
+ * request to one of the cluster's nodes, called the seed node, and configures the WireGuard tunnel
+ * from the response.
+ */
 @Command(
         name = "join",
         description = {

@@ -133,7 +133,7 @@ final class LocalHost {
         }
     }
 
-    /** Returns the machine's external IPv4 address. Throws if it has none or several. */
+    /** Returns the machine's external IPv4 address. Throws unless there is exactly one. */
     static String detectAddress() throws IOException {
         var candidates = candidateAddresses();
         if (candidates.size() == 1) {
@@ -158,8 +158,8 @@ final class LocalHost {
 
     /**
      * Returns whether other machines may be able to reach the NIC. Container and libvirt interfaces
-     * are reachable only locally. Belay's tunnel is excluded because it has the same address as
-     * another NIC.
+     * are reachable only locally. Belay's WireGuard interface, belay0, is excluded because it has
+     * the same address as another NIC.
      */
     private static boolean isExternalNic(NetworkInterface nic) {
         try {
@@ -193,7 +193,7 @@ final class LocalHost {
 
     /**
      * Starts the node through systemd, provided that the unit exists and the default configuration
-     * file is used. Returns instructions for the user, or empty if the node was started.
+     * file is used. Returns empty if the node was started, and otherwise instructions for the user.
      */
     static Optional<String> startNode(Path configFile) throws InterruptedException {
         if (System.getenv("BELAY_CONTAINER") != null) {
@@ -221,6 +221,10 @@ final class LocalHost {
         }
     }
 
+    /**
+     * If the API listens only on loopback, other machines reach the console through a separate
+     * HTTPS listener.
+     */
     static String webConsoleHint(Path configFile, String address) {
         boolean isPlainHttp =
                 stringSetting(configFile, "belay.http.certificate").isEmpty()

@@ -13,7 +13,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Prepares cluster encryption on a machine that is about to become a node. */
+/**
+ * Prepares the WireGuard tunnel that encrypts cluster traffic, on a machine that is about to become
+ * a node.
+ */
 final class TunnelSetup {
     private TunnelSetup() {}
 
@@ -23,8 +26,8 @@ final class TunnelSetup {
     }
 
     /**
-     * Removes any tunnel from an earlier node on this machine. A stale tunnel would make the new
-     * node unreachable.
+     * Removes any tunnel that an earlier node left on this machine. Such a tunnel would make the
+     * new node unreachable.
      */
     static void removeStaleTunnel() {
         Tunnel.removeFromKernel(LocalTunnel::runCommand);
@@ -65,7 +68,10 @@ final class TunnelSetup {
                 : Optional.empty();
     }
 
-    /** Returns the tunnel configuration for a node that has just joined. */
+    /**
+     * Returns the tunnel configuration for a node that has just joined. The response's field
+     * "changes" is the version number of the cluster's encryption state.
+     */
     static TunnelPlan initialPlan(Config joinResponse, ServerName self) {
         if (!joinResponse.hasPath("encryption")) {
             return TunnelPlan.NONE;
@@ -75,8 +81,9 @@ final class TunnelSetup {
         if (keys.stream().noneMatch(key -> key.getString("node").equals(self.value()))) {
             return new TunnelPlan(encryption.getLong("changes"), List.of(), false);
         }
-        // "closed" means that all nodes encrypt their traffic and have closed their plaintext
-        // ports. Until then, a peer may lack WireGuard, so the new node sends plaintext.
+        // "closed" is true once all nodes encrypt their traffic and have closed their plaintext
+        // ports. While it is false, the new node sends plaintext, because a peer may lack
+        // WireGuard.
         boolean isEncryptionEnforced = encryption.getBoolean("closed");
         return new TunnelPlan(
                 encryption.getLong("changes"),

@@ -15,10 +15,7 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/**
- * Reads and validates the {@code cloudInit} section of a VM specification. An instance holds the
- * parsed result.
- */
+/** The parsed and validated {@code cloudInit} section of a VM specification. */
 public record CloudInitSection(CloudInit cloudInit, CloudNetwork network) {
     /**
      * The size is limited because the specification is stored in the cluster log and sent to
@@ -130,8 +127,8 @@ public record CloudInitSection(CloudInit cloudInit, CloudNetwork network) {
     }
 
     /**
-     * Returns warnings about settings that will not work in the guest. Such settings are still
-     * accepted, because existing specifications and backups may contain them.
+     * Returns warnings about settings that are unlikely to work in the guest. Such settings are not
+     * rejected, because existing specifications and backups may contain them.
      */
     public static List<String> warnings(VmSpec spec) {
         var warnings = new ArrayList<String>();

@@ -36,8 +36,8 @@ public final class DeviceReader {
     }
 
     /**
-     * Reads a disk's slot. Skips the firmware and TPM disks, which have no slot. They do not
-     * advance the index either, because they are later moved to the end of the disk list.
+     * Reads a disk's slot. The firmware (flash) and TPM disks have no slot. These two disks do not
+     * advance {@code diskIndex} either, because they are later moved to the end of the disk list.
      */
     void readDiskSlot(FieldReader diskFields, DiskBus bus) {
         if (bus != DiskBus.FLASH && bus != DiskBus.TPM) {

@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * Adds a VM's internal disks, which store its UEFI variables and TPM state. Users do not declare
- * these disks. However, a specification that comes from {@code vm show --json} or from a backup
- * already lists them.
+ * Adds a VM's internal disks, which provide its firmware storage: the UEFI variables and the TPM
+ * state. Users do not normally declare these disks, but a specification from {@code vm show --json}
+ * or from a backup already lists them.
  */
 final class InternalDisks {
     private InternalDisks() {}
@@ -85,9 +85,9 @@ final class InternalDisks {
     }
 
     /**
-     * Returns whether a declared disk can serve as the internal disk. It must not be larger,
-     * because UEFI expects its variables at a fixed address and would not find them in a larger
-     * flash device.
+     * Returns whether a declared disk can serve as the internal disk. The declared disk must not
+     * exceed the internal disk's size. UEFI expects its variables at a fixed address and would not
+     * find them in a larger flash device.
      */
     private static boolean isValidInternalDisk(DiskSpec disk, DiskSpec internalDisk) {
         return disk.name().equals(internalDisk.name())

@@ -3,7 +3,7 @@ package dev.belay.spec;
 import java.text.Normalizer;
 import java.util.Locale;
 
-/** Suggests a valid name that resembles an invalid name. */
+/** Derives a valid name from an invalid one, to suggest it in an error message. */
 final class NameSuggestion {
     private static final int MAX_LENGTH = 31;
 

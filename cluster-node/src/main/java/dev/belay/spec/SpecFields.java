@@ -26,17 +26,21 @@ import java.util.Set;
  * automatically.
  */
 public final class SpecFields {
-    /** Boolean fields that Belay 0.2.0 would reject. They are therefore written only when true. */
+    /**
+     * Boolean fields that are omitted when false. Belay 0.2.0 rejects these fields, but can then
+     * still read a specification that does not use them.
+     */
     public static final List<String> FLAGS_OMITTED_WHEN_FALSE =
             List.of("secureBoot2023", "fastPath", "preallocate", "vhost");
 
-    /** All fields with null or empty values, as shown for a VM that does not exist. */
+    /** Every field, set to null or an empty list. This is shown for a VM that does not exist. */
     private static final ObjectNode EMPTY_FIELDS =
             clearValues(toJson(VmSpec.of(new VmName("none"), 0)));
 
     /**
-     * The fields that the API returns in addition to a VM's specification. {@code OpenApiTest}
-     * checks this list.
+     * The fields that the API returns in addition to a VM's specification. "turn" is the position
+     * in the start queue, and "trouble" is the VM's problem or the reason why it stopped. {@code
+     * OpenApiTest} checks this list.
      */
     public static final List<String> STATUS_FIELDS =
             List.of(
@@ -54,7 +58,8 @@ public final class SpecFields {
         var shutdown = fields.remove("shutdown");
         fields.set("onPowerOff", shutdown.get("onPowerOff"));
         fields.set("shutdownSeconds", shutdown.get("seconds"));
-        // Omit newer fields unless they are set, so that Belay 0.2.0 can still read the result.
+        // The rest of this method omits newer fields that have their default values, because Belay
+        // 0.2.0 would reject those fields.
         for (var field : fields.remove("cloudNetwork").properties()) {
             var value = field.getValue();
             if (!value.isNull() && !(value.isArray() && value.isEmpty())) {

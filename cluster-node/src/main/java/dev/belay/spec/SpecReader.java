@@ -41,8 +41,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * Reads and validates one VM specification. After an invalid field, it continues with a placeholder
- * value so that all errors are reported together.
+ * Reads and validates one VM specification. After an invalid field, the reader continues with a
+ * placeholder value so that all errors are reported together.
  */
 public final class SpecReader {
     public static final int MAX_CPUS = 64;
@@ -66,7 +66,7 @@ public final class SpecReader {
     public static final Pattern BRIDGE_NAME_PATTERN =
             Pattern.compile("[a-zA-Z0-9][a-zA-Z0-9_.-]{0,14}");
 
-    /** All fields that {@code vm show --json} prints. */
+    /** All fields that {@code belay vm show --json} prints. */
     private static final Set<String> API_OUTPUT_FIELDS =
             Stream.of(SpecFields.STATUS_FIELDS, SpecFields.fieldNames(), List.of("adopted"))
                     .flatMap(Collection::stream)
@@ -253,7 +253,8 @@ public final class SpecReader {
     private Optional<KernelBoot> readKernelBoot() {
         var kernel = readPath(vmFields, "kernel");
         var initrd = readPath(vmFields, "initrd");
-        // Backups and vm show write an empty string if there is no command line.
+        // Treat an empty string as absent, because backups and "belay vm show" write a missing
+        // command line that way.
         var commandLine =
                 vmFields.isEmptyText("commandLine")
                         ? Optional.<String>empty()
@@ -278,7 +279,10 @@ public final class SpecReader {
         return vmFields.object(element).map(this::readDisk);
     }
 
-    /** Reads a device's name. The device type is used as a prefix when suggesting a valid name. */
+    /**
+     * Reads a device's name. If the name is invalid, the error suggests a valid name, which may
+     * start with {@code deviceType}.
+     */
     private static String readDeviceName(FieldReader device, String deviceType) {
         var expected = "1 to 31 letters, digits or '-', starting with a letter";
         var name = device.required("name", device.text("name", 200), expected);
@@ -361,7 +365,7 @@ public final class SpecReader {
 
     /**
      * Returns the disk's format, or "" if a server must detect it. The detected format is then
-     * stored with the VM; see {@link DiskFormatResolver}.
+     * stored with the VM; see {@code DiskFormatResolver}.
      */
     private static String readFormat(FieldReader disk, Optional<String> file) {
         var expected = "raw or qcow2";
@@ -436,7 +440,7 @@ public final class SpecReader {
         }
     }
 
-    /** Reads a file path or an image name. {@link ImageResolver} resolves image names later. */
+    /** Reads a file path or an image name. {@code ImageResolver} resolves image names later. */
     public static Optional<String> readImage(FieldReader fields, String field) {
         return readLocation(fields, field, true);
     }
@@ -465,10 +469,6 @@ public final class SpecReader {
                 });
     }
 
-    /**
-     * Returns a message suffix with advice if the text is a URL instead of a path, and otherwise
-     * "".
-     */
     private static String urlHint(String text) {
         var localPath = text.replaceFirst("^file:(//(localhost)?)?(?=/[^/])", "");
         if (!localPath.equals(text)) {
@@ -489,7 +489,8 @@ public final class SpecReader {
             Function<String, T> constructor,
             String suggestion) {
         if (text.isEmpty() && !field.contains("[")) {
-            // The error was already recorded when the field was read.
+            // An empty field needs no error here, because the caller has already reported it. An
+            // empty list element, such as only[0], is reported below.
             return Optional.empty();
         }
         try {

@@ -42,7 +42,10 @@ final class SshKeys {
 
     private SshKeys() {}
 
-    /** Returns the keys as lines of {@code authorized_keys}. */
+    /**
+     * Returns the keys as lines of {@code authorized_keys}. If the input is invalid, adds an error
+     * to the reader and returns empty.
+     */
     static Optional<List<String>> read(FieldReader reader, FieldReader.Element element) {
         var text = element.node().asText().replace("\uFEFF", "").strip();
         var lines =

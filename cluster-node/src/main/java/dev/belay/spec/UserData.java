@@ -42,8 +42,8 @@ final class UserData {
     private UserData() {}
 
     /**
-     * Returns the text without a leading byte order mark or whitespace. If the header is missing,
-     * records an error and returns empty.
+     * Strips any byte order mark and leading whitespace. If the text does not then start with a
+     * header such as {@code #cloud-config}, records an error and returns empty.
      */
     static Optional<String> read(FieldReader fields, String rawText) {
         var text = rawText.replaceFirst("^\uFEFF", "").stripLeading();

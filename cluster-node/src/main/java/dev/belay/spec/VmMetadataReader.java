@@ -13,6 +13,7 @@ import java.util.regex.Pattern;
  */
 public final class VmMetadataReader {
     private static final int MAX_DESCRIPTION_LENGTH = 1000;
+    /** A label is a tag or the name of an anti-affinity group. */
     private static final int MAX_LABEL_LENGTH = 40;
     public static final int MAX_LIST_ENTRIES = 16;
     private static final String LABEL_FORMAT_DESCRIPTION =

@@ -46,7 +46,6 @@ public final class ClientTls {
         }
     }
 
-    /** Returns a context that trusts the operating system's CA bundle. */
     public static SSLContext systemDefault() {
         return fromCaFile(Optional.empty());
     }
@@ -109,10 +108,6 @@ public final class ClientTls {
         }
     }
 
-    /**
-     * Accepts only the certificate with the expected fingerprint. Without a fingerprint, it accepts
-     * any certificate.
-     */
     private static final class PinningTrustManager extends X509ExtendedTrustManager {
         private final Optional<Fingerprint> expected;
         private Optional<Fingerprint> presentedFingerprint = Optional.empty();
@@ -185,7 +180,6 @@ public final class ClientTls {
         return context;
     }
 
-    /** Looks for the CA bundle in the Debian location, and then in the Red Hat location. */
     private static Optional<Path> findSystemCaBundle() {
         return Stream.of("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt")
                 .map(Path::of)

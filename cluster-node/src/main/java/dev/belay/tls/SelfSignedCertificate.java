@@ -56,10 +56,16 @@ public final class SelfSignedCertificate {
     private static final String ALIAS = "endpoint";
     private static final Duration VALIDITY = Duration.ofDays(3650);
 
-    /** Allows for clock skew between a new server and its clients. */
+    /**
+     * How far in the past the validity starts, to allow for clock skew between a new server and its
+     * clients.
+     */
     private static final Duration BACKDATING = Duration.ofDays(30);
 
-    /** The certificate is renewed only at startup, so it must remain valid for a year of uptime. */
+    /**
+     * The certificate is renewed if it expires within this time. Renewal happens only at startup,
+     * so the margin allows for a node that runs for a year without a restart.
+     */
     private static final Duration RENEWAL_MARGIN = Duration.ofDays(400);
 
     private static final int SERIAL_BITS = 120;

@@ -99,7 +99,8 @@ public final class ServerCertificate {
         var text = new String(Files.readAllBytes(file), ISO_8859_1);
         try {
             var pem = PEMDecoder.decode(text);
-            // Pekko's loader assumes that every PKCS #8 key is an RSA key.
+            // Decode PKCS #8 keys directly, because Pekko's loader assumes that they are all RSA
+            // keys.
             return pem.label().equals("PRIVATE KEY")
                     ? KeyFactory.getInstance(algorithm)
                             .generatePrivate(new PKCS8EncodedKeySpec(pem.bytes()))

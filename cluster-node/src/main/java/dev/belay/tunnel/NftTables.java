@@ -15,6 +15,7 @@ import java.time.Duration;
 final class NftTables {
     private static final int AF_NETLINK = 16;
     private static final int NETLINK_NETFILTER = 12;
+    /** The message type, with the nftables subsystem ID in the high byte. */
     private static final short NFT_MSG_GETTABLE = 10 << 8 | 1;
     private static final short NLM_F_REQUEST = 1;
     private static final byte FAMILY_INET = 1;

@@ -33,14 +33,14 @@ public final class Tunnel {
 
     /**
      * A peer's session is reset if the peer sends nothing for this many polls. The interval is
-     * longer than any stall that a VM survives, so a briefly stalled peer can resume with its
+     * longer than any stall that a VM survives. After a shorter stall, the peer resumes with its
      * existing session keys.
      */
     private static final int POLLS_PER_SILENCE_CHECK = 5;
 
     /**
-     * This delay lets the other nodes read this node's next key from the journal before the key is
-     * used. A slower node drops this node's traffic until it has read the key.
+     * Gives the peers time to read this node's next key from the journal. After the rotation, a
+     * peer drops this node's traffic until that peer has read the key.
      */
     private static final int POLLS_BEFORE_KEY_ROTATION = 10;
 
@@ -125,8 +125,8 @@ public final class Tunnel {
     }
 
     /**
-     * Removes the tunnel and its firewall rules from the kernel. Use this when they are left over
-     * from an earlier cluster membership.
+     * Removes the tunnel and its firewall rules from the kernel, for example if an earlier cluster
+     * membership left them behind.
      */
     public static void removeFromKernel(SystemTools tools) {
         TunnelDevice.remove(tools);
@@ -161,16 +161,16 @@ public final class Tunnel {
         if (plan.peers().isEmpty()) {
             TunnelDevice.remove(tools);
         }
-        // After a process restart the device already exists. Leave its check to the first poll, so
-        // that startup is fast enough to renew the lease that keeps this node's VMs running.
+        // The device already exists after a process restart. In that case, leave reconciliation to
+        // the first poll, because a slow startup could let the lease of this node's VMs expire.
         if (!device.exists()) {
             reconcile();
         }
     }
 
     /**
-     * Loads the next key, if there is one. It equals the current key if power failed at the end of
-     * a rotation, and is then discarded.
+     * Loads the next key, if there is one. A power failure at the end of a rotation can leave a
+     * next key that equals the current key; such a key is discarded.
      */
     private Optional<TunnelKey> loadNextKey() throws IOException {
         if (!Files.exists(settings.nextKeyFile())) {
@@ -230,9 +230,9 @@ public final class Tunnel {
     }
 
     /**
-     * Calls {@link #reconcile}. If a peer has announced a new key, this method then spends most of
-     * a second watching for that key to come into use. Quick detection matters, because the peer's
-     * traffic is dropped until this node switches too.
+     * Calls {@link #reconcile}. If a peer has announced a new key, this method then waits up to
+     * about a second for the peer to start using it. Quick detection matters, because this node
+     * drops the peer's traffic until it has activated the peer's new key.
      */
     public synchronized void poll() throws InterruptedException {
         reconcile();
@@ -295,9 +295,9 @@ public final class Tunnel {
     }
 
     /**
-     * Resets the sessions of peers that have sent nothing since the last check. If a peer's clock
-     * went backward at a reboot, WireGuard would otherwise reject its handshakes as replays until
-     * the clock caught up.
+     * Resets the sessions of peers that have sent nothing since the last check. Such a peer may
+     * have rebooted with its clock set back. Without a reset, WireGuard would reject the peer's
+     * handshakes as replays until that clock caught up.
      */
     private void resetSilentPeers() {
         var statuses = TunnelDevice.peerStatuses(tools);
@@ -365,7 +365,8 @@ public final class Tunnel {
         // Update the firewall first, so that the state that this node reports afterward is
         // accurate.
         updateFirewall();
-        // The journal is still being replayed, and its state is older than the saved plan.
+        // Do nothing while the journal is being replayed and its state is older than the saved
+        // plan.
         if (desiredState.version() < plan.version()) {
             return;
         }
@@ -400,9 +401,12 @@ public final class Tunnel {
     }
 
     /**
-     * Rotates the key if the journal requests it. The rotation waits until all nodes are up and
-     * have had time to read the new key. If this node is the journal leader, a node that missed the
-     * key would have no way to obtain it later.
+     * Rotates the key if the journal requests it. The rotation waits until all peers are up and
+     * have had time to read the new key from the journal.
+     *
+     * <p>After the rotation, a peer that lacks the new key cannot reach this node. If this node is
+     * the journal leader, that peer also stops receiving the journal, and so can never read the
+     * key.
      */
     private void rotateKeyIfRequested(
             ServerName self, EncryptionState desiredState, boolean allNodesUp) {
@@ -443,7 +447,8 @@ public final class Tunnel {
                                         .filter(TunnelDevice.PeerStatus::hasHandshake)
                                         .isPresent())
                         .toList();
-        // Exclude misrouted peers, because a probe that bypasses the tunnel would succeed too.
+        // Exclude misrouted peers. A probe to such a peer bypasses the tunnel, so its success
+        // proves nothing.
         var misroutedPeers =
                 connectedPeers.isEmpty() ? connectedPeers : device.misroutedPeers(connectedPeers);
         return connectedPeers.stream()

@@ -42,8 +42,9 @@ final class TunnelDevice {
     private static final int KEEPALIVE_SECONDS = 5;
 
     /**
-     * The rule priority and the routing table number for {@link #probe} connections. The low
-     * priority numbers put Belay's rules ahead of the main table and of typical user-defined rules.
+     * The rule priority and the routing table number for {@link #probe} connections. Rules with
+     * smaller numbers take precedence. Belay's numbers are smaller than those of the main table's
+     * rule and of typical user-defined rules.
      */
     private static final int PROBE_PRIORITY_AND_TABLE = 7352;
 
@@ -51,8 +52,8 @@ final class TunnelDevice {
     private static final int BYPASS_RULE_COUNT = 5;
 
     /**
-     * The port for requests to fence (forcibly stop) a containerized node. These signed requests
-     * bypass the tunnel, because the tunnel may go down with that container.
+     * The port for requests to fence a containerized node. These signed requests bypass the tunnel,
+     * because the tunnel may go down with that container.
      */
     private static final int CONTAINER_FENCING_PORT = 7399;
 
@@ -163,8 +164,9 @@ final class TunnelDevice {
         if (kernelResult.ok() || exists()) {
             return;
         }
-        // A separate session keeps terminal signals for Belay from killing this process. It runs at
-        // top priority because it replaces a kernel driver.
+        // Use setsid, so that a terminal signal sent to Belay does not also kill the WireGuard
+        // process. Give that process the highest scheduling priority, because it does the work of a
+        // kernel driver.
         var userspaceResult =
                 tools.run(
                         "",
@@ -194,8 +196,8 @@ final class TunnelDevice {
     }
 
     private String peerSections(TunnelPeer peer) {
-        // The next key has no AllowedIPs, so it can complete a handshake but cannot carry traffic
-        // yet.
+        // During key renewal, the peer's next key has no AllowedIPs, so it can complete a handshake
+        // but cannot carry traffic yet.
         return peerSection(peer, peer.key(), "AllowedIPs = %s/32\n".formatted(peer.address()))
                 + peer.nextKey().map(nextKey -> peerSection(peer, nextKey, "")).orElse("");
     }
@@ -247,9 +249,11 @@ final class TunnelDevice {
     }
 
     /**
-     * Adds fallback "unreachable" routes so that peers that require encryption never get plaintext,
-     * even if the device disappears. This must happen before the device is up. Otherwise the kernel
-     * could send plaintext error replies to packets that arrive through the tunnel.
+     * Adds the routing rules, and a fallback "unreachable" route for each peer that requires
+     * encryption. Such a peer then never gets plaintext, even if the device disappears.
+     *
+     * <p>Call this method before bringing the device up. Otherwise the kernel could send plaintext
+     * error replies to packets that arrive through the tunnel.
      */
     private void installRulesAndBlockPlaintext(List<TunnelPeer> peers) throws IOException {
         addRules(
@@ -297,9 +301,9 @@ final class TunnelDevice {
                                 .formatted(
                                         peer.address(), NAME, source, PEER_TABLE, KERNEL_PROTOCOL));
             } else if (directRoute.isPresent()) {
-                // Give the direct route the tunnel's MTU too. Larger packets that are in flight
-                // when the route switches to the tunnel would be lost, and retransmitted only 0.2 s
-                // later.
+                // Give the direct route the tunnel's MTU too. Otherwise, larger packets that are in
+                // flight when the route switches to the tunnel would be lost, and retransmitting
+                // them would take 0.2 s.
                 routes.append(
                         "route replace %s/32 %sdev %s src %s mtu %d table %d %s\n"
                                 .formatted(
@@ -356,11 +360,12 @@ final class TunnelDevice {
     }
 
     /**
-     * Returns true if a TCP connection to the peer succeeds through the tunnel, regardless of how
-     * other traffic is routed. A handshake is not enough, because a firewall may still drop the
+     * Returns true if a TCP connection to the peer succeeds through the tunnel. A WireGuard
+     * handshake alone does not prove that the tunnel works, because a firewall may drop the
      * decrypted packets.
      *
-     * @param peerPort a port on which the peer's node listens
+     * <p>A routing rule matches the probe's source port, so the probe uses the tunnel even if other
+     * traffic does not.
      */
     boolean probe(TunnelPeer peer, int peerPort) {
         try (var socket = new Socket()) {
@@ -453,8 +458,8 @@ final class TunnelDevice {
     }
 
     /**
-     * Removes and re-adds a peer to clear its state. If the peer's clock went backward at a reboot,
-     * WireGuard would otherwise reject its handshakes as replays.
+     * Removes and re-adds a peer to clear its state. This is needed if the peer's clock went
+     * backward at a reboot, because WireGuard then rejects the peer's handshakes as replays.
      */
     void resetPeer(TunnelPeer peer) {
         tools.run("", List.of("wg", "set", NAME, "peer", peer.key(), "remove"));

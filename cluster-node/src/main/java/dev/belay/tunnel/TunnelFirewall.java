@@ -13,8 +13,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Closes Belay's internal ports with nftables, so that they accept only traffic from the encrypted
- * tunnel and from the local root user. The API port stays open.
+ * Manages the nftables rules that close Belay's internal ports. A closed port is reachable only
+ * through the encrypted tunnel and by the local root user. The API port stays open.
  */
 public final class TunnelFirewall {
     private static final Logger LOG = LoggerFactory.getLogger(TunnelFirewall.class);
@@ -25,8 +25,9 @@ public final class TunnelFirewall {
             Path.of("/proc/sys/net/ipv4/ip_local_port_range");
 
     /**
-     * The user IDs of sandboxed QEMU processes (see confine.c). They may connect to ephemeral
-     * ports, because the sandbox already restricts each process to its own VM's ports.
+     * The user IDs of sandboxed QEMU processes (see confine.c). The firewall lets these processes
+     * connect to ephemeral ports, because the sandbox already restricts each process to its own
+     * VM's ports.
      */
     private static final String CONFINED_UID_RANGE = "1879048192-1883242495";
 
@@ -52,7 +53,6 @@ public final class TunnelFirewall {
         }
     }
 
-    /** Checks whether the kernel has an nftables table. */
     @FunctionalInterface
     interface TableLookup {
         boolean exists(String table) throws IOException;
@@ -123,6 +123,7 @@ public final class TunnelFirewall {
                 List.of("nft", "-f", "-"));
     }
 
+    /** Returns whether nft succeeded. Only the first of several consecutive failures is logged. */
     private boolean recordResult(SystemTools.Result result, String errorMessage) {
         if (!result.ok() && !lastUpdateFailed) {
             LOG.error(

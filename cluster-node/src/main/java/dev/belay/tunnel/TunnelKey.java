@@ -25,7 +25,7 @@ import javax.crypto.KeyAgreement;
 public final class TunnelKey {
     private static final int KEY_BYTES = 32;
 
-    /** Multiplying this point by the private key yields the public key. */
+    /** A key agreement between the private key and this point yields the public key. */
     private static final BigInteger BASE_POINT = BigInteger.valueOf(9);
 
     private static final Pattern BASE64_KEY = Pattern.compile("[A-Za-z0-9+/]{43}=");

@@ -21,9 +21,8 @@ import java.util.stream.Stream;
 
 /**
  * The desired state of a node's WireGuard tunnel, derived from the journal (the replicated cluster
- * log). It is saved in a file, because a node needs the tunnel before it can read the journal. The
- * file has one line per peer, plus a line if the ports are closed.
- *
+ * log). The plan is saved in a file, because a node needs the tunnel before it can read the
+ * journal.
  * @param version the number of journal events that the plan reflects; higher is newer
  * @param portsClosed whether Belay's ports reject traffic from outside the tunnel
  */
@@ -47,6 +46,10 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
 
     private static final String VERSION_PREFIX = "changes ";
     private static final String PORTS_CLOSED_LINE = "closed";
+    /**
+     * These two tokens are part of the file format. They record whether this node uses the tunnel
+     * to a peer in both directions, or only for receiving.
+     */
     private static final String SEND_ENCRYPTED_TOKEN = "speaks";
     private static final String RECEIVE_ONLY_TOKEN = "hears";
     private static final int FIELD_COUNT = 4;
@@ -60,10 +63,11 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     /**
      * Returns the next plan on the way to the cluster's encryption state.
      *
-     * <p>To enable encryption, a node first accepts tunnel traffic, then sends through the tunnel
-     * to each peer that has responded, and finally closes its ports. To disable it, the node opens
-     * its ports first, and sends plaintext only once all nodes have opened theirs.
+     * <p>To enable encryption, a node first accepts tunnel traffic. It then sends through the
+     * tunnel to each peer that has responded, and finally closes its ports.
      *
+     * <p>To disable encryption, a node first opens its ports. It sends plaintext only once the
+     * ports of all nodes are open.
      * @param otherNodes the nodes with which this node communicates
      * @param reachableKeys the keys of the peers that have responded through the tunnel
      */
@@ -112,11 +116,9 @@ public record TunnelPlan(long version, List<TunnelPeer> peers, boolean portsClos
     }
 
     /**
-     * Returns the peers that are no longer cluster members. The caller may keep these peers in the
-     * tunnel for a while. The result therefore omits a peer whose address was reassigned to a
-     * member, because keeping that peer would misdirect the member's traffic.
-     *
-     * @param members all current cluster members
+     * Returns the peers that are no longer cluster members but may stay in the tunnel for a while.
+     * A peer whose address was reassigned to a member is omitted, because keeping it would
+     * misdirect that member's traffic.
      */
     Set<ServerName> removedPeers(EncryptionState encryption, Collection<ServerName> members) {
         var addressesInUse =

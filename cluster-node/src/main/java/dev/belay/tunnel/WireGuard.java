@@ -28,8 +28,8 @@ public record WireGuard(Implementation implementation, String reason) {
         PROGRAM,
         NONE,
         /**
-         * The probe timed out or failed unexpectedly. WireGuard may still be available, so callers
-         * must not treat this as {@link #NONE}.
+         * The probe timed out or failed unexpectedly. WireGuard may be available nonetheless, so
+         * callers must not treat this as {@link #NONE}.
          */
         UNKNOWN
     }

@@ -18,8 +18,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Retained disks are the disk copies that Belay keeps after a libvirt VM has been removed from the
- * cluster.
+ * Tests retained disks, the disk copies that Belay keeps after a libvirt VM has been removed from
+ * the cluster. These copies supersede the VM's original disk files.
  */
 class RetainedDisksTest {
     private static final VmName WEB = new VmName("web");

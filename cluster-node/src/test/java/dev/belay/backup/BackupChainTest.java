@@ -22,6 +22,10 @@ class BackupChainTest {
         return new BackupDirectory(backupRoot.resolve("web-" + number));
     }
 
+    /**
+     * Creates a backup, and returns a warning if its parent is damaged.
+     * @param keepCount the number of backups to keep, or 0 to keep all
+     */
     private Optional<String> createBackup(int number, int keepCount) throws IOException {
         var writer =
                 new TestBackups(backupRoot)

@@ -27,6 +27,7 @@ public record TestBackups(Path target) {
                 clusterId, vmId, new BackupOptions(series, false), List.of(), List.of(), List.of());
     }
 
+    /** Begins a backup whose disk image consists only of a qcow2 header. */
     public BackupWriter begin(
             String name, BackupContext context, int keepCount, String... protectedDirectories)
             throws IOException {

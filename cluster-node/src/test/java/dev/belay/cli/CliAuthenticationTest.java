@@ -49,7 +49,10 @@ class CliAuthenticationTest {
         return commandLine.execute(args.split(" "));
     }
 
-    /** Records the Authorization header of each request, and responds with an empty VM list. */
+    /**
+     * A fake node that records the Authorization header of each request ("null" if there is none),
+     * and responds with an empty VM list.
+     */
     private static final class RecordingNode implements AutoCloseable {
         private final HttpServer server;
         private final Set<String> authHeaders = ConcurrentHashMap.newKeySet();
@@ -116,6 +119,10 @@ class CliAuthenticationTest {
         }
     }
 
+    /**
+     * The token must not be sent to a lab (a local test cluster), whose addresses come from {@code
+     * lab.json}.
+     */
     @Test
     void sendsTokenOnlyToExplicitlyConfiguredNode() throws IOException {
         environment.put("BELAY_TOKEN", TOKEN);

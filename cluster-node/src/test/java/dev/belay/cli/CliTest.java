@@ -44,6 +44,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 
+/**
+ * Runs the CLI against a node with a fake cluster. Exit code 1 means a failure, 2 a usage error,
+ * and 3 that a backup could not be verified.
+ */
 @Timeout(300)
 class CliTest {
     private final TestNode node = new TestNode();
@@ -914,7 +918,8 @@ class CliTest {
 
     @Test
     void everyCommandHasHelp() {
-        // Skip the login command, which takes the node's address as an argument instead of --api.
+        // The login command is skipped, because it takes the node's address as an argument instead
+        // of --api.
         var commands =
                 CliCommands.all(_ -> Optional.empty()).stream()
                         .filter(command -> !(command instanceof LoginCommand))

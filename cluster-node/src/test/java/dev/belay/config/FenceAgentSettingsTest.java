@@ -20,6 +20,7 @@ class FenceAgentSettingsTest {
     @SuppressWarnings("NullAway.Init")
     Path directory;
 
+    /** The config parser must not normalize values that look like numbers or booleans. */
     @Test
     void preservesOptionValuesVerbatim() throws IOException {
         var agent =

@@ -36,6 +36,7 @@ class NodeSettingsTest {
         assertThat(load("").lockstepHeartbeatTimeout()).isLessThan(Duration.ofSeconds(1));
     }
 
+    /** The setting {@code belay.lockstep.silence} is the heartbeat timeout. */
     @Test
     void limitsHeartbeatTimeoutToHalfTheLeaseDuration() throws IOException {
         assertThat(
@@ -71,6 +72,7 @@ class NodeSettingsTest {
                 .isEqualTo(Path.of("/var/lib/belay/disks"));
     }
 
+    /** The node keeps its disk copies in the subdirectory "legs". */
     @ParameterizedTest
     @ValueSource(
             strings = {
@@ -108,6 +110,7 @@ class NodeSettingsTest {
                 .containsExactly(Map.entry("br0", "192.0.2.1"));
     }
 
+    /** The key "silense" is misspelled on purpose. */
     @ParameterizedTest
     @ValueSource(
             strings = {

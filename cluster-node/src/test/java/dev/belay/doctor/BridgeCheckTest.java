@@ -74,6 +74,7 @@ class BridgeCheckTest {
         assertThat(finding.description()).contains("eth0, eth1");
     }
 
+    /** The names of Belay's own bridges start with "bly". */
     @Test
     void ignoresBridgesCreatedByBelay() {
         assertThat(evaluate(bridge(7, "bly12abd123456", false)))

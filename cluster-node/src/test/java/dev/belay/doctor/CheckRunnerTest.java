@@ -26,6 +26,10 @@ class CheckRunnerTest {
         }
     }
 
+    /**
+     * Runs the checks. The runner reports unfinished checks after each interval, and gives up on
+     * them after two intervals.
+     */
     private List<Finding> runChecks(Duration reportInterval, Check... checks)
             throws InterruptedException {
         return new CheckRunner(reportInterval, 2).run(List.of(checks), reportedSlowChecks::addAll);

@@ -17,7 +17,10 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 
-/** Runs {@code belay doctor} against the machine that executes the tests. */
+/**
+ * Runs {@code belay doctor} against the machine that executes the tests. In the JSON output, {@code
+ * about} is a finding's subject and {@code fact} is its description.
+ */
 @Timeout(300)
 class DoctorCommandTest {
     private final StringWriter out = new StringWriter();

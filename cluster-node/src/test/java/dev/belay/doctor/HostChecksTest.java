@@ -20,7 +20,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Tests how {@code belay doctor} rates the host's hardware and operating system. */
+/**
+ * Tests how {@code belay doctor} rates the host's hardware and operating system. The verdict POOR
+ * is a warning, and BAD is a failure.
+ */
 class HostChecksTest {
     private static final String ROOT_PROC_STATUS =
             "Name:\tjava\nUid:\t0\t0\t0\t0\nCapPrm:\t0\nCapEff:\t%s\nCapBnd:\t0\n";

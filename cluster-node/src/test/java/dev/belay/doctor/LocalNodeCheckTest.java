@@ -15,7 +15,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Runs the local node check against a real HTTP endpoint. */
+/**
+ * Runs the local node check against a real HTTP endpoint. The local node is alpha, and the witness
+ * is gamma.
+ */
 @Timeout(300)
 class LocalNodeCheckTest {
     private final TestNode node = new TestNode();

@@ -25,6 +25,10 @@ class NetworkChecksTest {
     private static final Node BRAVO =
             new Node(new ServerName("bravo"), Role.SERVER, "127.0.0.1", 7355, true, "");
 
+    /**
+     * A probe result holds whether small packets arrived, whether large packets arrived, and the
+     * MTU.
+     */
     @Test
     void reportsMtuProblemWhenOnlyLargePacketsAreLost() {
         assertThat(MtuCheck.evaluate(BRAVO, new ProbeResult(true, false, 9000)))
@@ -44,7 +48,8 @@ class NetworkChecksTest {
             var largestPacketSize = new AtomicInteger();
             Thread.ofVirtual().start(() -> replyToProbes(peer, largestPacketSize));
 
-            // Retry, because a late reply counts as a lost packet.
+            // Retry, because a reply may be late on a busy machine, and the check then counts the
+            // packet as lost.
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->
                             new MtuCheck(List.of(BRAVO), peer.getLocalPort()).run().isEmpty()

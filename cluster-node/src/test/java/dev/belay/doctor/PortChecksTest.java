@@ -110,6 +110,10 @@ class PortChecksTest {
                 .containsExactly(Verdict.BAD);
     }
 
+    /**
+     * LOOPBACK means that the peer's host name resolves to a loopback address. POOR is a warning,
+     * and BAD is a failure.
+     */
     @ParameterizedTest
     @CsvSource({
         "OPEN,    OPEN,    OPEN,    OPEN,    GOOD, ports are reachable",

@@ -6,6 +6,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 class TestedVersionsCheckTest {
+    /** Appending "9" to a tested version raises its patch number. */
     @Test
     void laterPatchReleasesCauseNoWarning() {
         assertThat(

@@ -6,8 +6,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Creates shell scripts that act as fence agents. Each script appends its input to a log file named
- * {@code input.log}.
+ * Creates shell scripts that act as fence agents. Each script appends its input to {@code
+ * input.log}.
  */
 final class FakeFenceAgent {
     private FakeFenceAgent() {}

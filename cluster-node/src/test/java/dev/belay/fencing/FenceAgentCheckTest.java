@@ -20,7 +20,10 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests the health check of fence agents, which must never change a server's power state. */
+/**
+ * Tests the health check of fence agents, which must never change a server's power state. An
+ * agent's status action exits with 0 if the server is on, 2 if it is off, and 1 on error.
+ */
 class FenceAgentCheckTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -35,6 +38,7 @@ class FenceAgentCheckTest {
                 Map.of("ip", "10.0.0.9"));
     }
 
+    /** Returns the actions with which the fake agent was invoked. */
     private List<String> recordedActions() throws IOException {
         return Files.readAllLines(directory.resolve("input.log")).stream()
                 .filter(line -> line.startsWith("action="))
@@ -122,8 +126,8 @@ class FenceAgentCheckTest {
         var agentRunner = newAgentRunner(agent, lock);
         newMonitor(agent, lock, agentRunner).checkAll();
 
-        // The server is known to be running, so an agent that reports it as off must control a
-        // different machine.
+        // The server is known to be running. If the agent reports it as off, the agent is querying
+        // the wrong machine.
         assertThat(agentRunner.powerOff(BRAVO).get(20, TimeUnit.SECONDS).poweredOff()).isFalse();
         assertThat(recordedActions()).doesNotContain("action=off");
         assertThat(new FenceAgentReport(directory).read().orElseThrow())

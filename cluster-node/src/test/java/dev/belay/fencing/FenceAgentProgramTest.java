@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests the input that fence agent programs receive, and which results count as a confirmed
- * power-off.
+ * power-off. An agent's "status" action exits with code 2 if the server is off, and 0 if it is on.
  */
 class FenceAgentProgramTest {
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -48,8 +48,7 @@ class FenceAgentProgramTest {
     }
 
     /**
-     * A script with a syntax error always exits with code 2. A fence agent uses the same code to
-     * report that the server is off.
+     * A script with a syntax error also exits with code 2, which must not be mistaken for "off".
      */
     @Test
     void failsWhenEveryActionExitsWithCode2() throws Exception {
@@ -78,6 +77,7 @@ class FenceAgentProgramTest {
         assertThat(result.detail()).contains("confirmed", "Timed out");
     }
 
+    /** An agent without a "reboot" action is assumed to cut off only storage, not power. */
     @Test
     void rejectsStorageOnlyAgent() throws Exception {
         var agent =
@@ -94,7 +94,10 @@ class FenceAgentProgramTest {
         assertThat(result.detail()).contains("fence_san", "no 'reboot'");
     }
 
-    /** The output decides whether the agent is trusted (safety.md 15), so it must never be lost. */
+    /**
+     * Belay decides from an agent's metadata output whether to trust the agent (safety.md 15), so
+     * that output must never be lost.
+     */
     @RepeatedTest(20)
     void capturesOutputOfAgentThatExitsImmediately() throws Exception {
         var call =

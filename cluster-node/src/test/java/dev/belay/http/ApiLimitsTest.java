@@ -67,7 +67,8 @@ class ApiLimitsTest {
     @Test
     void healthCheckRespondsWhileAnotherHandlerIsBusy() {
         try (var node = new TestNode()) {
-            // Loads the classes first, so that other tests' handlers are held up only briefly.
+            // Load the classes with a warm-up request. That shortens the busy wait below, which
+            // delays other tests' handlers.
             node.get("/api/v1/health/ready");
             var status =
                     HandlerGroup.supplyAsync(() -> {

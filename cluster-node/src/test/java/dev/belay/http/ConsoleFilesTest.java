@@ -13,7 +13,6 @@ import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests how the static files of the web console are served. */
 class ConsoleFilesTest {
     private static final Path CONSOLE_DIRECTORY = Path.of("src/main/resources/dev/belay/console");
 

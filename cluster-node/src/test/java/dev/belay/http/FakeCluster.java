@@ -182,7 +182,9 @@ public final class FakeCluster
 
     public volatile int clusterVersion = ClusterVersion.FIRST;
 
-    /** Simulates a rolling update, during which features of a later cluster version are refused. */
+    /**
+     * Simulates a rolling upgrade, during which features of a later cluster version are refused.
+     */
     public volatile boolean isUpgrading;
 
     public volatile boolean betaRunsOldRelease;
@@ -311,8 +313,8 @@ public final class FakeCluster
     public volatile Runnable beforeImageRemoval = () -> {};
 
     /**
-     * For each responding server, maps image references to their problem. An empty string means
-     * that the image is complete.
+     * For each responding server, maps each image reference to a problem description, or to "" if
+     * the image is complete.
      */
     public volatile Map<ServerName, Map<String, String>> imageStatusByServer =
             Map.of(ALPHA, Map.of(), BETA, Map.of());
@@ -392,9 +394,9 @@ public final class FakeCluster
     }
 
     /**
-     * Simulates a lagging node: the next {@code count} calls of {@link #nodes()} return alpha's
-     * state as it is now. After the last of them, each VM gets a tick so that it reacts to any
-     * changes.
+     * Simulates a lagging node: the next {@code count} calls of {@link #nodes()} report the state
+     * that alpha has now. After the last of these calls, each VM gets a tick so that it reacts to
+     * any changes.
      */
     public synchronized void serveStaleReads(int count) {
         staleReadsLeft = count;
@@ -488,7 +490,10 @@ public final class FakeCluster
         return vms.getOrDefault(vm.value(), VmEventHandler.INITIAL_STATE);
     }
 
-    /** The content of every guest's console and screen, or empty if no guest is reachable. */
+    /**
+     * The content of every stream that this fake opens, such as a guest's console, its screen or a
+     * backup's progress. If empty, opening a stream fails.
+     */
     public volatile Optional<String> streamOutput = Optional.empty();
 
     public final List<String> guestInput = new CopyOnWriteArrayList<>();
@@ -522,7 +527,10 @@ public final class FakeCluster
     private volatile String alphaStatus = "up";
     private volatile Optional<Drill> drill = Optional.empty();
 
-    /** Fences alpha immediately. Alpha is up again on the second call of {@link #lastDrill}. */
+    /**
+     * Starts a drill (a failover test) that fences alpha immediately. Alpha is up again on the
+     * second call of {@link #lastDrill}.
+     */
     @Override
     public synchronized CompletionStage<Reply<Drill>> beginDrill(
             ServerName server, boolean allowPowerOff) {
@@ -562,6 +570,10 @@ public final class FakeCluster
      */
     public volatile Optional<BackupPlans> backupPlansOverride = Optional.empty();
 
+    /**
+     * Records the parameters, and replays {@link #streamOutput} as the progress stream. The PICTURE
+     * (screenshot) endpoint is used because its stream is finite.
+     */
     public CompletionStage<Reply<Source<ProgressLine, ?>>> backUp(
             VmState.Present vm, BackupParameters parameters, BackupOptions options) {
         lastBackupParameters = Optional.of(parameters);
@@ -638,7 +650,10 @@ public final class FakeCluster
                 });
     }
 
-    /** Refuses to readmit a reachable node, because that node still has its data. */
+    /**
+     * Readmits a node that has lost its data. A reachable node is refused, because this fake
+     * assumes that such a node still has its data.
+     */
     private CompletionStage<Reply<NodeInfo>> readmit(ServerName name) {
         var node = node(name);
         return CompletableFuture.completedFuture(
@@ -934,8 +949,8 @@ public final class FakeCluster
     }
 
     /**
-     * Answers the query without an actor, so the query is built with a null reply address.
-     * Unsupported queries time out.
+     * Replies directly. No actor is involved, so the query gets a null reply address. Unsupported
+     * queries time out.
      */
     @Override
     @SuppressWarnings({"unchecked", "NullAway"})

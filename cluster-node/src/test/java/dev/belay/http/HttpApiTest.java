@@ -30,6 +30,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/**
+ * Tests the HTTP API against a fake cluster. In responses, the state "Raising" means syncing,
+ * "turn" is the position in the start queue, and "current" is false if the data may be stale.
+ */
 class HttpApiTest {
     private static final VmName WEB = new VmName("web");
     private final TestNode node = new TestNode();

@@ -133,8 +133,8 @@ class OpenApiTest {
     }
 
     /**
-     * Each request has an invalid query parameter, so that it neither changes state nor starts a
-     * stream.
+     * Each request has an invalid query parameter, so that it is rejected before it can change
+     * state or start a stream.
      */
     @Test
     void everyOperationIsRouted() {
@@ -151,6 +151,10 @@ class OpenApiTest {
         }
     }
 
+    /**
+     * Pairs each schema with the record that it describes. Schema names are part of the published
+     * API and often differ from the Java names.
+     */
     static Stream<Arguments> recordsBySchemaName() {
         return Stream.of(
                 Arguments.of("Progress", VmView.Progress.class),
@@ -216,6 +220,10 @@ class OpenApiTest {
                                 .toList());
     }
 
+    /**
+     * An optional record component is normally nullable in the schema. The anti-affinity field
+     * {@code apart} is not, because the API omits it when it is unset.
+     */
     @ParameterizedTest
     @MethodSource("recordsBySchemaName")
     void onlyOptionalComponentsAreNullable(String schemaName, Class<? extends Record> type) {
@@ -262,7 +270,10 @@ class OpenApiTest {
         }
     }
 
-    /** Follows a {@code $ref}, because the referenced schema declares its own nullability. */
+    /**
+     * Returns whether the property is nullable. For a {@code $ref}, the referenced schema declares
+     * this.
+     */
     private boolean isNullable(JsonNode property) {
         var reference = property.at("/allOf/0/$ref").asText();
         return (reference.isEmpty() ? property : document.at(reference.substring(1)))

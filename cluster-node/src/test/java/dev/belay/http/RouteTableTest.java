@@ -6,8 +6,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Verifies that every OpenAPI operation must have exactly one handler, and every handler an
- * operation.
+ * Tests that the route table requires exactly one handler for each OpenAPI operation and rejects
+ * any other handler.
  */
 class RouteTableTest {
     private static Resource resourceFor(String operationId) {

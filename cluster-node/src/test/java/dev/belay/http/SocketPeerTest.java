@@ -44,6 +44,10 @@ class SocketPeerTest {
         return new SocketPeer(CLIENT, SERVER, fakeProc);
     }
 
+    /**
+     * Returns a line of /proc/net/tcp. Addresses and ports are hexadecimal, and state 01 means
+     * ESTABLISHED.
+     */
     private static String tcpEntry(String from, String to, String state, int uid, int inode) {
         return "   1: %s %s %s 00000000:00000000 00:00000000 00000000 %5d        0 %d 1 0 20 4 30 10 -1"
                 .formatted(from, to, state, uid, inode);

@@ -9,7 +9,7 @@ import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.util.Base64;
 
-/** The PEM files of a self-signed certificate for 127.0.0.1 and its private key. */
+/** A self-signed certificate for 127.0.0.1. The certificate and its private key are PEM files. */
 public record TestCertificate(Path certificate, Path key) {
     private static final String STORE_PASSWORD = "not-secret";
 

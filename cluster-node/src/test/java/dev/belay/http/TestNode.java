@@ -147,7 +147,6 @@ public final class TestNode implements AutoCloseable {
         }
     }
 
-    /** Returns a valid VM specification. */
     public static String validVmSpec(String name) {
         return """
         {"name": "%s", "memoryMiB": 128, "kernel": "/boot/vmlinuz", "initrd": "/boot/initrd",

@@ -179,7 +179,10 @@ class TokenAuthenticationTest {
                 .isEqualTo(401);
     }
 
-    /** Unlike a token, a cookie is sent by the browser automatically. */
+    /**
+     * A browser may also attach the cookie to requests from other sites. The cookie alone does not
+     * prove that a request came from the console.
+     */
     @Test
     void cookieDoesNotAuthorizeCrossSiteRequest() throws Exception {
         var setCookie =
@@ -199,7 +202,10 @@ class TokenAuthenticationTest {
         return HttpRequest.GET("/api/v1/vms").addHeader(RawHeader.create("Cookie", cookie));
     }
 
-    /** Load balancers check health without a token, so the response must not reveal node names. */
+    /**
+     * Anyone can call the health check, because load balancers have no token. The response to such
+     * a call must not reveal node names.
+     */
     @Test
     void unauthenticatedHealthCheckReturnsOnlyStatus() throws Exception {
         var readinessRequest = HttpRequest.GET("/api/v1/health/ready");

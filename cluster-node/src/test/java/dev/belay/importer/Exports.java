@@ -43,7 +43,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     }
 
     /**
-     * Writes an export for tests in other modules, and prints the path to import. The arguments are
+     * Writes an export for tests in other modules, and prints the export's path. The arguments are
      * FORMAT DIRECTORY DISK NAME MAC.
      */
     public static void main(String[] args) throws IOException {
@@ -52,7 +52,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
                         .write(Format.valueOf(args[0])));
     }
 
-    /** Writes the export and returns the path to import. */
+    /** Writes the export and returns its path. */
     public Path write(Format format) throws IOException {
         Files.createDirectories(directory);
         return switch (format) {
@@ -105,6 +105,7 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
         };
     }
 
+    /** Returns a generator of the VM's configuration file in each hypervisor's format. */
     public TestVmDescriptions descriptions(String diskFile) throws IOException {
         return new TestVmDescriptions(name, 384, mac, "LAN", diskFile, Files.size(disk), uefi);
     }
@@ -138,8 +139,8 @@ public record Exports(Path directory, Path disk, String name, String mac, boolea
     }
 
     /**
-     * Writes a base disk and a checkpoint. The base disk is partly overwritten with noise, so an
-     * import is correct only if it applies the checkpoint.
+     * Writes a base disk and a Hyper-V checkpoint (a delta disk). The base disk is partly
+     * overwritten with noise, so an import is correct only if it applies the checkpoint.
      */
     private Path writeHyperV() throws IOException {
         var outdatedDisk = convert(disk, "older.raw", "raw");

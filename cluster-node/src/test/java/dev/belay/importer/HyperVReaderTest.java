@@ -16,6 +16,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A VMCX file is Hyper-V's binary VM configuration. Its object list points to key tables, which
+ * hold the settings.
+ */
 @SuppressWarnings("ByteBufferBackingArray") // Every buffer here covers a whole array.
 class HyperVReaderTest {
     private final ForeignVm vm = parseSingleVm(VmcxWriter.write(hyperVSettings()));
@@ -124,6 +128,10 @@ class HyperVReaderTest {
         return ByteBuffer.wrap(MINIMAL_VM.vmcx()).order(ByteOrder.LITTLE_ENDIAN);
     }
 
+    /**
+     * Adds identical entries to the object list. Type 1 is another object list, and type 2 a key
+     * table.
+     */
     private static void addObjects(ByteBuffer file, int count, int type, int offset, int length) {
         file.putInt(VmcxWriter.OBJECT_LIST_OFFSET + 4, 1 + count)
                 .position(VmcxWriter.OBJECT_LIST_OFFSET + 8 + 18);

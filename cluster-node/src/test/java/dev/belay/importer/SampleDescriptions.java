@@ -9,8 +9,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Provides sample VM configurations of other hypervisors, and helpers that parse them. Each sample
- * uses most features of its format.
+ * Provides sample VM descriptions (the configuration files of other hypervisors), and helpers that
+ * parse them. Each sample uses most features of its format.
  */
 final class SampleDescriptions {
     static final long GIB = 1L << 30;
@@ -266,7 +266,10 @@ final class SampleDescriptions {
         settings.put(keyPrefix + "pathname", path);
     }
 
-    /** Returns an {@code ova.xml} in which the given fields override the VM's defaults. */
+    /**
+     * Returns the {@code ova.xml} of a XenServer export. The given fields override the VM's
+     * defaults.
+     */
     static byte[] xvaDescription(Map<String, Object> overrides) {
         var vm = new HashMap<String, Object>();
         vm.put("name_label", "Files");

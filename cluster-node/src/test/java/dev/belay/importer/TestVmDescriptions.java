@@ -11,10 +11,8 @@ import java.util.TreeMap;
 /**
  * Generates the configuration of a Linux VM in the formats of other hypervisors. The VM has one
  * CPU, one disk and one NIC.
- *
- * @param mac a MAC address such as {@code 52:54:00:12:34:56}
- * @param diskFile the disk's path, which is copied verbatim; its extension determines the declared
- *     disk format
+ * @param diskFile the disk's path as it appears in the configuration; its extension determines the
+ * declared disk format
  */
 public record TestVmDescriptions(
         String name,
@@ -38,8 +36,8 @@ public record TestVmDescriptions(
     }
 
     /**
-     * Returns an OVF descriptor with the disk {@code vmdisk1}. A file that ends with {@code .gz} is
-     * declared as gzip.
+     * Returns an OVF descriptor with the disk {@code vmdisk1}. If the disk's file name ends with
+     * {@code .gz}, the descriptor declares gzip compression.
      */
     public byte[] ovf() {
         var format =

@@ -13,8 +13,8 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /**
- * Verifies that the VM description readers report an unknown value instead of silently using a
- * default.
+ * Verifies that the importer reports unknown values in a VM description instead of silently using
+ * defaults.
  */
 class UnknownValuesTest {
     @Test

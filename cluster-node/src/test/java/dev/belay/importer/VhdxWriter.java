@@ -21,6 +21,10 @@ import java.util.zip.CRC32C;
 public final class VhdxWriter {
     private static final int MIB = 1 << 20;
     private static final int SECTOR_BYTES = 512;
+    /**
+     * The number of blocks that share a sector bitmap. In the block table, the bitmap's entry
+     * follows the entries of these blocks.
+     */
     private static final int BLOCKS_PER_GROUP = 4096;
 
     private VhdxWriter() {}
@@ -87,7 +91,10 @@ public final class VhdxWriter {
         }
     }
 
-    /** Appends the block's data if necessary, and returns its block table entry. */
+    /**
+     * Appends a block if necessary, and returns its block table entry. The entry's low bits hold
+     * the state: 0 for unchanged, 2 for all zeros, 6 for fully present and 7 for partially present.
+     */
     private static long writeBlock(
             RandomAccessFile out, int block, byte[] oldData, byte[] newData, BitSet sectorBitmap)
             throws IOException {

@@ -89,6 +89,10 @@ class VmDescriptionFuzzTest {
         assertThat(acceptedCount).as("mutations that were accepted").isBetween(1, ROUNDS - 1);
     }
 
+    /**
+     * Returns whether the description is accepted, and asserts that the result or the error message
+     * is well-formed.
+     */
     static boolean isAccepted(byte[] content) {
         try {
             VmMapping.ofAll(VmDescriptionParser.parse(content), OPTIONS, Set.of("br0"))

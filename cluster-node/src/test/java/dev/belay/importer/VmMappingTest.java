@@ -29,6 +29,11 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests how a VM from another hypervisor is mapped to a Belay specification. Flags are the import
+ * command's options. Inline samples use the Proxmox format, in which "a:b" means volume b on
+ * storage a.
+ */
 class VmMappingTest {
     private static final Set<String> BRIDGES = Set.of("br0", "br1");
     private static final String LINUX_CONFIG = "name: web\nostype: l26\n";

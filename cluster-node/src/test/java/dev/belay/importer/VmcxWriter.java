@@ -24,7 +24,11 @@ final class VmcxWriter {
 
     private VmcxWriter() {}
 
-    /** Encodes numbers, Booleans and strings, keyed by their paths below {@code configuration}. */
+    /**
+     * Returns the file's contents.
+     * @param settings maps each path below the root key {@code configuration} to an integer,
+     * Boolean or string
+     */
     static byte[] write(Map<String, Object> settings) {
         var writer = new VmcxWriter();
         var file = writer.file;
@@ -57,6 +61,10 @@ final class VmcxWriter {
         }
     }
 
+    /**
+     * Writes a key and any missing parents.
+     * @param type 3 for an integer, 6 for a string, 8 for a Boolean, 9 for a parent key
+     */
     private void writeKey(String path, int type, ByteBuffer value) {
         int slash = path.lastIndexOf('/');
         var parent = path.substring(0, Math.max(0, slash));

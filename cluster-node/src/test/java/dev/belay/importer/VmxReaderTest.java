@@ -17,6 +17,10 @@ import dev.belay.model.spec.NicModel;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests reading VMware's .vmx files, in which {@code |XX} is the escape sequence for a byte in
+ * hexadecimal.
+ */
 class VmxReaderTest {
     private final ForeignVm vm = parseSingleVm(VMX);
 

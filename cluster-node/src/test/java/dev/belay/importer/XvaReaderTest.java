@@ -19,6 +19,10 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the parsing of XenServer exports (XVA). {@code xva(overrides)} returns a sample description
+ * in which the given VM fields are replaced.
+ */
 class XvaReaderTest {
     private final ForeignVm vm = parseSingleVm(xvaDescription(Map.of()));
 
@@ -56,6 +60,7 @@ class XvaReaderTest {
                         tuple("", Optional.empty()));
     }
 
+    /** Viridian is Xen's name for the Hyper-V enlightenments. */
     @Test
     void infersWindowsFromViridianOnlyAsFallback() {
         var genericTemplate = Map.of("base_template_name", "Other install media");

@@ -14,7 +14,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 class MappersTest {
-    /** One component's Java name is another's wire name, and one looks like a getter. */
+    /**
+     * Covers two traps: {@code a} is both a Java name and another component's wire name, and {@code
+     * isEnabled} looks like a getter.
+     */
     private record RecordWithWireNames(
             @WireName("z") String a,
             String unchanged,

@@ -20,8 +20,8 @@ class InstalledVersionsTest {
     private InstalledVersions versions = new InstalledVersions(Path.of(""));
 
     /**
-     * Creates three versions. A version's {@code speaks} file holds the highest cluster version
-     * that it supports.
+     * Installs three Belay releases. Each has a file named {@code speaks}, which holds the highest
+     * cluster protocol version that the release supports.
      */
     @BeforeEach
     void install() throws IOException {

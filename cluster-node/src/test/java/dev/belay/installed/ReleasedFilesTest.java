@@ -37,13 +37,14 @@ import org.junit.jupiter.params.provider.MethodSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A node may be rolled back to the last release while its VMs run. That release must therefore be
- * able to read the settings and VM state files of this build. These tests verify that with the
- * release's own classes.
+ * Checks that the last release can read the settings and VM state files of this build. This is
+ * required because a node may be rolled back to that release while its VMs run. The tests read the
+ * files with the release's own classes.
  */
 @Tag("update")
 class ReleasedFilesTest {
-    // Class names in the last release's jars. They do not follow renames.
+    // These are the class names in the last release's jars. Do not update them when a class is
+    // renamed.
     private static final String LAST_RELEASE_MANIFEST = "dev.belay.qemu.replica.Manifest";
     private static final String LAST_RELEASE_PAIR_STATE = "dev.belay.qemu.pair.PairState";
     private static final String LAST_RELEASE_JSON = "dev.belay.qemu.host.StoredJson";

@@ -28,7 +28,7 @@ class BindCheckTest {
                 .doesNotThrowAnyException();
     }
 
-    /** The address is from a range reserved for documentation. */
+    /** The address is reserved for documentation, so no local NIC has it. */
     @Test
     void rejectsAddressThatIsNotLocal() {
         assertThatThrownBy(() -> BindCheck.requireBindable("192.0.2.77", 7350, PORT_SETTING))

@@ -8,10 +8,15 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A starting node registers its boot in the Raft log. If a new Pekko cluster (a generation) then
+ * forms and the node does not join it in time, the node must register again.
+ */
 class BootRegistrationTest {
     /**
-     * A new Pekko cluster generation forms at seconds 100, 110 and 200, and this node joins none of
-     * them.
+     * Generations 2, 3 and 4 form at seconds 100, 110 and 200, and the node joins none of them. The
+     * node does not register again for generation 2, because generation 3 forms before the join
+     * timeout expires.
      */
     @Test
     void registersAgainOncePerGenerationAfterJoinTimeout() {

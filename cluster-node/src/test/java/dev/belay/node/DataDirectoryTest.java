@@ -28,9 +28,8 @@ class DataDirectoryTest {
     }
 
     /**
-     * The first two Belay releases do not check the cluster version, but they refuse a directory
-     * whose stored node name differs from theirs. A suffix on that name therefore keeps them from
-     * starting.
+     * The first two Belay releases check only the stored node name, not the cluster version. A
+     * version suffix in that name makes those releases reject the directory.
      */
     @Test
     void acceptsOwnDirectoryWithVersionSuffixInNodeName() throws IOException {

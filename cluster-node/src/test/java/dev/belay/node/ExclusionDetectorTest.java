@@ -10,11 +10,14 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A node is excluded if it reaches the Raft quorum while most voters belong to a different Pekko
- * cluster.
+ * cluster. In the test names, to count a voter means to treat it as part of this node's cluster.
  */
 class ExclusionDetectorTest {
     private static final Duration AFTER_TIMEOUT = ExclusionDetector.JOIN_TIMEOUT.plusSeconds(1);
 
+    /**
+     * The two flags say whether the voter is reachable, and whether it has seen this node's gossip.
+     */
     private static final VotingMember HEALTHY_VOTER = new VotingMember(true, true);
 
     private final ExclusionDetector detector = new ExclusionDetector();

@@ -51,8 +51,8 @@ class LoggingTest {
     }
 
     /**
-     * Overflows the appender's queue. This method logs at WARN, because the appender drops lower
-     * levels before its queue is full.
+     * Overflows the appender's queue with warnings. Less severe messages cannot fill the queue,
+     * because the appender drops them when it is nearly full.
      */
     private static void floodLog() {
         for (int i = 0; i < 5000; i++) {

@@ -29,6 +29,7 @@ class NodeCommandTest {
         }
     }
 
+    /** Exit code 78 is {@code EX_CONFIG} from sysexits.h. */
     @Test
     void reportsAllConfigErrorsAndExitsWithNonRetryableCode() throws IOException {
         var result =

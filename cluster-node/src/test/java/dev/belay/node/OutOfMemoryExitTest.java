@@ -15,10 +15,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Starts a JVM with the flags from the {@code belay} launcher script, and verifies that it exits
- * when any thread runs out of memory.
+ * Starts a JVM with the flags from the {@code belay} launcher script, and verifies that the JVM
+ * exits when any thread runs out of memory.
  */
 class OutOfMemoryExitTest {
+    /** Matches two shell arrays in the launcher: the common JVM flags and the node's JVM flags. */
     private static final Pattern LAUNCHER_JVM_FLAGS =
             Pattern.compile("(?s)\n(?:every|node)_java=\\((.*?)\\)");
     private static final int MIB = 1 << 20;

@@ -63,7 +63,8 @@ class SerializationTest {
                                 SerializationTest.class.getClassLoader(),
                                 new Class<?>[] {KryoTypes.Registry.class},
                                 (_, _, args) -> {
-                                    // Only these registrations have an ID and a manifest.
+                                    // Only the registry methods for persisted and message types
+                                    // take a manifest string as their second argument.
                                     if (args[1] instanceof String) {
                                         types.add((Class<?>) args[2]);
                                     }

@@ -18,6 +18,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the task that starts each VM's entity (its sharded supervisor actor) if that entity is not
+ * running.
+ */
 class VmEntityActivatorTest {
     private static final VmName MEDIUM_PRIORITY_VM = new VmName("medium");
     private static final VmName LOW_PRIORITY_VM = new VmName("low");

@@ -49,15 +49,18 @@ class VmShardExtractorTest {
     }
 
     /**
-     * Without a witness, entities run on servers. Each entity needs its own shard, so that it can
-     * be kept off the server that runs its VM (safety.md 25).
+     * Without a witness, the sharded entities that supervise VMs run on servers. Each entity needs
+     * its own shard, so that it can be kept off the server that runs its VM (safety.md 25).
      */
     @Test
     void usesOneShardPerVmWhenClusterHasNoWitness() {
         assertThat(shardCountWithThirdNode(node("gamma", Role.SERVER, true))).isEqualTo(VM_COUNT);
     }
 
-    /** A VM's shard must not change when a witness joins later. */
+    /**
+     * With dynamic membership, a witness can join later. The choice of shard must ignore witnesses,
+     * because a VM's shard must never change.
+     */
     @Test
     void usesOneShardPerVmWhenMembershipIsDynamic() {
         assertThat(shardCountWithThirdNode(node("witness", Role.WITNESS, true), true)).isEqualTo(VM_COUNT);

@@ -7,6 +7,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/**
+ * A {@code ClockSample} consists of three consecutive readings: the monotonic clock in nanoseconds,
+ * the hardware clock in seconds, and the monotonic clock again.
+ */
 class HostPauseDetectorTest {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -15,8 +19,8 @@ class HostPauseDetectorTest {
         // Normal polls: within the same second, and across a second boundary.
         "0, 50, false",
         "1, 50, false",
-        // Both clocks advance in the first row, so the process was only delayed. In the next two,
-        // the machine was paused.
+        // If both clocks advance together, the process was only delayed. If only the hardware clock
+        // advances, the machine was paused.
         "8, 7500, false",
         "3, 50, true",
         "12, 50, true",

@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Tests how {@link Tool} supervises an external program that runs for a long time. */
 @Tag("backup")
 @Timeout(60)
 class LongRunningToolTest {

@@ -14,7 +14,7 @@ final class DiskFaultInjector {
 
     private DiskFaultInjector() {}
 
-    /** Makes all further requests of this type fail. */
+    /** Makes all further requests of the given I/O type, such as "read", fail. */
     static void failAll(PairQmp storageQmp, int diskIndex, String ioType) {
         inject(storageQmp, diskIndex, errorRule(ioType));
     }
@@ -28,6 +28,10 @@ final class DiskFaultInjector {
         return QmpClient.arguments().put("event", "none").put("iotype", ioType).put("errno", EIO);
     }
 
+    /**
+     * Inserts the new node between the disk's raw-format node ("leg") and that node's child
+     * ("lock").
+     */
     private static void inject(PairQmp storageQmp, int diskIndex, ObjectNode errorRule) {
         var blkdebugOptions =
                 QmpClient.arguments()

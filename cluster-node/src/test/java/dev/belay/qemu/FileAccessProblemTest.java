@@ -52,8 +52,8 @@ class FileAccessProblemTest {
     }
 
     /**
-     * Shells pass such paths for process substitution. In the node process, they would refer to a
-     * different file.
+     * A shell's process substitution produces a path under /dev/fd. In the node process, the same
+     * path would refer to a different file.
      */
     @Test
     void rejectsPerProcessPaths() {

@@ -40,7 +40,6 @@ final class IdleEchoConnection implements AutoCloseable {
         return socket.getPort() != 9;
     }
 
-    /** Sends a line and returns the reply. */
     String request(String line) throws IOException {
         socket.getOutputStream().write((line + "\n").getBytes(StandardCharsets.US_ASCII));
         return readLine();

@@ -35,8 +35,10 @@ import java.util.stream.Stream;
 
 /**
  * Implements the scenarios of {@link KvmTest} as a standalone program, so that they can run inside
- * an emulated host. The integer passed along with a server is an epoch, which identifies one
- * instance of the VM.
+ * an emulated host.
+ *
+ * <p>{@code lab.a} and {@code lab.b} are the two servers. In a call such as {@code lab.start(lab.a,
+ * 1)}, the number is the epoch, which identifies one instance of the VM.
  */
 final class KvmScenarios {
     static final String RESULT_PREFIX = "RESULT ";
@@ -117,7 +119,8 @@ final class KvmScenarios {
                             spec.atLevel(ProtectionLevel.RESTART),
                             PairPurpose.MIRROR,
                             this::testMirror);
-            // This scenario uses the virtual hardware of a VM from an earlier release.
+            // Only this scenario leaves the VAPIC device enabled, as it is in VMs from earlier
+            // releases.
             case MIGRATION ->
                     withGuest(
                             lab.spec().atLevel(ProtectionLevel.RESTART),
@@ -157,8 +160,8 @@ final class KvmScenarios {
     }
 
     /**
-     * Runs the steps while two clients increment counters, one in the guest's memory and one on its
-     * disk. The counters reveal any lost state.
+     * Runs the steps while two clients send lines that the guest counts, in memory (port 7) and on
+     * its disk (port 8). The counts reveal any lost state.
      */
     private void withGuest(VmSpec spec, PairPurpose purpose, Steps steps) throws Exception {
         lab.useSpec(spec, purpose);
@@ -194,8 +197,8 @@ final class KvmScenarios {
         var settings = lab.a.settings;
         assertThat(KvmCheck.of(settings.qemuBinary()).orElseThrow().bootAndFindFailure()).isEmpty();
 
-        // One model is from Intel and the other from AMD, so the host lacks some features of at
-        // least one.
+        // One CPU model is from Intel and the other from AMD, so the host cannot fully support
+        // both.
         var cpus =
                 Stream.of("Skylake-Server", "EPYC")
                         .map(model ->
@@ -271,7 +274,8 @@ final class KvmScenarios {
 
     /**
      * Tests a VM whose client is reachable only on a VLAN. The scenario also covers a TPM, and the
-     * default CPU model and devices of new VMs.
+     * default CPU model and devices of new VMs. It first checks that Belay detects a competing VLAN
+     * device (named "taken") on the uplink.
      */
     private void testVlan(VmSpec baseSpec) throws Exception {
         var nic = baseSpec.nics().getFirst().withVlan(VlanNetwork.VLAN);
@@ -330,7 +334,8 @@ final class KvmScenarios {
         lab.a.resumeRenewingLease();
         awaitReplies();
 
-        // Close the hypervisor first, to prove that the kernel kills QEMU when the watchdog dies.
+        // Close Belay's hypervisor object first, so that it cannot kill QEMU. If QEMU then dies
+        // with its watchdog, the kernel must have killed QEMU.
         lab.a.hypervisor().close();
         qemu.parent().orElseThrow().destroyForcibly();
         await().atMost(TIMEOUT).until(() -> !qemu.isAlive());
@@ -343,8 +348,8 @@ final class KvmScenarios {
     }
 
     /**
-     * Fails over and back. The test keeps running in between, to detect connections that hang only
-     * after a delay.
+     * Fails over and back. In between, the clients keep sending for a while, to detect connections
+     * that hang only after a delay.
      */
     private void testTakeoverAndFailback() throws Exception {
         establishLockstep(lab.a, 1, lab.b, 2);

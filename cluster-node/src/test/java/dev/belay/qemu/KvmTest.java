@@ -42,7 +42,8 @@ class KvmTest {
                         KvmScenarios.class.getName());
         builder.environment().put("CLASSPATH", System.getProperty("java.class.path"));
         scenarioProcess = builder.redirectErrorStream(true).start();
-        // Kill the host if it hangs, because JUnit's timeout cannot interrupt a read from a pipe.
+        // Kill the scenario process if it hangs, because JUnit's timeout cannot interrupt a read
+        // from a pipe.
         CompletableFuture.delayedExecutor(90, TimeUnit.MINUTES)
                 .execute(scenarioProcess::destroyForcibly);
         assertThat(readResult()).isEqualTo("ready");
@@ -60,8 +61,8 @@ class KvmTest {
     }
 
     /**
-     * This test is in this class because it needs kernel support for VLANs. The emulated host has
-     * that support, but some test machines do not.
+     * This scenario needs a kernel with VLAN support, which some test machines lack. It is among
+     * the KVM tests because their emulated host has such a kernel.
      */
     @Test
     void vlanSurvivesMigrationAndTakeoverAndUplinkFailover() throws IOException {

@@ -95,10 +95,7 @@ class LocalImageStoreTest {
                 imageStore.startImport("debian", file.toString(), registrar).toCompletableFuture().join());
     }
 
-    /**
-     * Returns the last progress message. The import has finished changing files when this method
-     * returns.
-     */
+    /** Reads to the end of the channel, by which time the import has finished changing files. */
     private static String lastProgressMessage(DataChannel channel) throws IOException {
         try (channel) {
             var last = "";
@@ -123,6 +120,7 @@ class LocalImageStoreTest {
         assertThat(registeredImages.getFirst().bytes()).isEqualTo(IMAGE_BYTES);
     }
 
+    /** Two resyncs occupy all slots of the queue for large transfers. */
     @Test
     void largeImportQueuesBehindOtherTransfers() throws IOException {
         TestProgram.writeScript(
@@ -224,8 +222,8 @@ class LocalImageStoreTest {
     }
 
     /**
-     * When a server joins a different cluster, its images are not registered there. They would be
-     * deleted unless they are moved aside.
+     * The cleanup deletes images that are not registered in the cluster. Images from the server's
+     * previous cluster are unregistered too, and must be moved aside to survive.
      */
     @Test
     void imagesOfPreviousClusterAreSetAside() throws IOException {
@@ -242,6 +240,7 @@ class LocalImageStoreTest {
         assertThat(directory.toFile().list()).containsExactly("before-this-cluster");
     }
 
+    /** {@code reconcile} cleans up the directory and returns the images that this server lacks. */
     @Test
     void cleanupKeepsUnrelatedFilesAndSetsAsideTruncatedImage() throws IOException {
         var directory = Files.createDirectories(settings.disksDir().resolve("images"));

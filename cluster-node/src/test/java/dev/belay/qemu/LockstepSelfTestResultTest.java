@@ -22,8 +22,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests how {@link LockstepSelfTest} caches its result. The self-test checks that a server's QEMU
- * can run a replicated (lockstep) VM. These tests replace that trial run with a fake.
+ * Tests how {@link LockstepSelfTest} caches its result. The self-test runs a trial VM to check that
+ * a server's QEMU supports lockstep. These tests replace the trial with a fake.
  */
 class LockstepSelfTestResultTest {
     @TempDir

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a VM whose disk was created from an image that no longer exists. The VM must still be able
- * to start on servers that already have a copy of the disk.
+ * Tests a VM whose disk was created from an image that no longer exists. A server that already has
+ * a copy of the disk must be able to start the VM without the image.
  */
 class MissingSourceImageTest {
     @TempDir private Path directory;

@@ -31,7 +31,8 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 
 /**
  * A test fixture for a VM that is replicated between two servers, {@code a} and {@code b}. Their
- * guests share one bridge.
+ * guests share one bridge. The guest echoes lines on port 7, stores them on port 8, and can run a
+ * shell on port 10.
  *
  * <p>A replica is the VM's process on one server. Methods identify it by its epoch, a number that
  * increases with each new replica. A sync copies the primary replica's state to a new secondary
@@ -86,7 +87,6 @@ final class PairLab implements AutoCloseable {
         return new DiskSpec(name, DiskKind.MIRRORED, Optional.empty(), "raw", 32);
     }
 
-    /** Returns the VM's boot settings with an additional kernel argument. */
     static Optional<KernelBoot> bootWithArgument(VmSpec spec, String argument) {
         return spec.boot()
                 .map(boot ->
@@ -143,7 +143,6 @@ final class PairLab implements AutoCloseable {
         a.awaitEcho(GUEST_NUMBER);
     }
 
-    /** Prepares a secondary, syncs it and waits for the result. */
     List<Timing> sync(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         return QemuLab.awaitResult(startSync(primary, primaryEpoch, secondary, secondaryEpoch));
     }
@@ -218,13 +217,14 @@ final class PairLab implements AutoCloseable {
         waiter.until(writeCount, currentCount -> currentCount >= initialCount + count);
     }
 
+    /** Returns a file in the directory that holds the VM's disk copies. */
     static Path diskFile(QemuLab server, String name) {
         return server.settings.disksDir().resolve("legs").resolve(VM).resolve(name);
     }
 
     /**
-     * Syncs the secondary, waits until its server confirms the sync, and returns a description of
-     * the disk sync method.
+     * Syncs the secondary and waits until its server confirms the sync. Returns a description of
+     * how the disks were copied.
      */
     String establishPair(QemuLab primary, int primaryEpoch, QemuLab secondary, int secondaryEpoch) {
         var syncMethod = sync(primary, primaryEpoch, secondary, secondaryEpoch).getFirst().step();
@@ -242,7 +242,6 @@ final class PairLab implements AutoCloseable {
                         .stop(replicaId(epoch).vm(), replicaId(epoch).epoch(), StopMode.KILL));
     }
 
-    /** Returns how many lines the guest has stored on its disk. */
     long storedLineCount() throws IOException {
         return Long.parseLong(
                 a.request(GUEST_NUMBER, 8, "?", Duration.ofSeconds(30)).split(" ", 2)[0]);

@@ -30,9 +30,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests when an interrupted sync is rolled back after a node restart. A sync copies a running VM to
- * a second server. These tests run no QEMU, so a "not responding" error shows that a rollback was
- * attempted.
+ * Tests the conditions under which a restarted node rolls back an interrupted sync. A sync copies a
+ * running VM to a second server. A rollback sends commands to QEMU, but these tests run no QEMU.
+ * The resulting "not responding" error shows that a rollback was attempted.
  */
 class PairSyncManagerTest {
     private static final VmName WEB = new VmName("web");
@@ -95,6 +95,7 @@ class PairSyncManagerTest {
         assertThat(PairState.read(replica.files())).contains(interruptedSync.state());
     }
 
+    /** Reattaches the replica in stage {@code RAISING}, which means syncing. */
     private PairMember simulateSyncInProgress(long secondaryEpoch) throws IOException {
         new PairState(
                         PairState.Stage.RAISING,

@@ -28,6 +28,7 @@ class PreloadedLibraryTest {
     private static final int BLOCK_BYTES = 4096;
     private static final int IMAGE_BYTES = 8 << 20;
 
+    /** The library is next to the watchdog program, whose path is in {@code BELAY_LEASH}. */
     private final String seekLibrary =
             Path.of(System.getenv("BELAY_LEASH")).resolveSibling("belay-seek.so").toString();
 

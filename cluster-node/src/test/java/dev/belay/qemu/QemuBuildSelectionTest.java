@@ -65,8 +65,8 @@ class QemuBuildSelectionTest {
         var realSettings = QemuLab.settings(dir.resolve("a"), "alpha", "BELAY_QEMU");
         var version = new QemuInstallation(realSettings).version();
         oldBuild = version + "-old";
-        // The appended digit makes this look like a newer version, because a server parses its
-        // peer's QEMU version from the build name.
+        // A server parses its peer's QEMU version from the build name. Appending a digit makes that
+        // version higher.
         newBuild = version + "9-new";
         for (var serverDir : List.of("a", "b")) {
             installBuild(realSettings, serverDir, oldBuild, 1);
@@ -199,6 +199,11 @@ class QemuBuildSelectionTest {
                 .containsExactlyInAnyOrder(oldBuild, newBuild);
     }
 
+    /**
+     * In the second case, the guest first switches to ("borrows") the disks of its mirror, as after
+     * a disk failure. {@code goSolo} completes the migration by letting the target run the guest
+     * alone.
+     */
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void migrationUpgradesBuildAndKeepsMachineType(boolean runsOnMirrorDisks) {

@@ -146,9 +146,9 @@ public final class QemuLab implements AutoCloseable {
     }
 
     /**
-     * Returns a wrapper script for the watchdog, which launches QEMU. The script adds an option
-     * that makes QEMU reject deprecated QMP commands. A wrapper around QEMU itself would not work,
-     * because it would run in the sandbox and be unable to execute the real binary.
+     * Writes a script that adds a QEMU option to reject deprecated QMP commands. The script wraps
+     * the watchdog program ("leash"), which launches QEMU. A wrapper around QEMU itself would run
+     * inside the sandbox, where it could not execute the real binary.
      */
     private static Path writeWatchdogWrapper(Path dir, Path watchdog) {
         Tool.run(
@@ -182,9 +182,7 @@ public final class QemuLab implements AutoCloseable {
         return instance;
     }
 
-    /**
-     * Simulates a node restart by replacing the hypervisor object. Only the state on disk is kept.
-     */
+    /** Replaces the hypervisor object. Only the state on disk is kept. */
     QemuHypervisor simulateNodeRestart() {
         hypervisor.close();
         hypervisor = createHypervisor();
@@ -276,11 +274,10 @@ public final class QemuLab implements AutoCloseable {
     }
 
     String bootId(int guestNumber) throws IOException {
-        // The rest of the reply is the uptime and a counter.
+        // Port 9 replies with the boot ID, the uptime and a counter.
         return request(guestNumber, 9, "", Duration.ofSeconds(60)).split(" ", 2)[0];
     }
 
-    /** Waits until the guest's echo service replies. */
     String awaitEcho(int guestNumber) throws InterruptedException {
         for (var deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(300);
                 ;

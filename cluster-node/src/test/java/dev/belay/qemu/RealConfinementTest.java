@@ -35,7 +35,12 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * Tests confinement, the sandbox around each QEMU and storage daemon. The tests use QMP commands to
- * make a process open files and sockets. It must be able to open only its own.
+ * make a process open files and sockets. Only the files and sockets of the process's own VM may be
+ * accessible.
+ *
+ * <p>{@code lab.a} and {@code lab.b} are two servers. In calls that take a server and a number, the
+ * number is the VM's epoch (start counter). The directory "legs" holds the disk copies, and
+ * "qemu.leash" is the watchdog's socket.
  */
 @Tag("security")
 @Timeout(600)
@@ -56,6 +61,10 @@ class RealConfinementTest {
         lab.close();
     }
 
+    /**
+     * Asserts that the process has one of Belay's unprivileged user IDs, no capabilities, and a
+     * seccomp filter.
+     */
     static void assertConfined(ProcessHandle process) throws IOException {
         assertThat(Files.readString(Path.of("/proc/" + process.pid() + "/status")))
                 .containsPattern("Uid:(\t18\\d{8}){4}\nGid:(\t18\\d{8}){4}\n")

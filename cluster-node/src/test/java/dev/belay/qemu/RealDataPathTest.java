@@ -38,7 +38,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /**
  * Tests the disk I/O of real guests: thin provisioning, the comparison of mirrored copies while the
  * guest runs, and disk failures. Some tests use the fast path, on which QEMU opens disk files
- * directly instead of through a storage daemon.
+ * directly instead of through a storage daemon. In calls such as {@code lab.start(lab.a, 1)}, the
+ * number is the epoch, which identifies one replica of the VM.
  */
 @Tag("disks")
 @Timeout(900)
@@ -197,6 +198,10 @@ class RealDataPathTest {
         }
     }
 
+    /**
+     * Compares the copies on both servers. The last output line gives the number of differing bytes
+     * per disk.
+     */
     private DataChannel verifyCopies(int peerEpoch, boolean repair) {
         awaitResult(lab.b.hypervisor().inspector().verifyDiskCopies(lab.replicaId(peerEpoch), repair)).close();
         return awaitResult(lab.a.hypervisor().inspector().verifyDiskCopies(lab.replicaId(1), repair));

@@ -47,6 +47,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 class RealDevicesTest {
     private static final int CD_SECTOR_BYTES = 2048;
 
+    /**
+     * The VM migrates from server A to server B, and then fails over to A. The numbers 1 to 3
+     * identify its successive replicas (QEMU processes). {@code goSolo} makes a replica continue
+     * without its peer.
+     */
     @Test
     void keepsPciAddressesInMigrationAndFailoverAfterDevicesAreRemoved() throws Exception {
         try (var lab = new PairLab()) {
@@ -137,8 +142,9 @@ class RealDevicesTest {
     }
 
     /**
-     * Returns the first boot attempt in the serial log after the offset. UEFI cannot run the boot
-     * sectors, but logs each device that it tries.
+     * Returns the first boot attempt in the serial log after the offset. With BIOS, this is the
+     * output of the test's boot sector. UEFI cannot run a boot sector, so with UEFI it is the
+     * firmware's log line for the device.
      */
     private static String firstBootAttempt(Path serialLog, int offset) {
         var attemptPattern = Pattern.compile("(booted|BdsDxe:) [^\n]*\n");

@@ -23,7 +23,8 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * Tests disk borrowing with real guests: when a VM's local disk fails, the guest keeps running and
- * uses the mirrored copy on another server. These tests need root and the BELAY_* environment
+ * uses the mirrored copy on another server. Replicas are identified by their epoch: 1 is the guest
+ * on server a, and 2 is its mirror on server b. These tests need root and the BELAY_* environment
  * variables.
  */
 @Tag("disks")
@@ -50,8 +51,8 @@ class RealDiskBorrowingTest {
     }
 
     /**
-     * Repeats the protection level, as the cluster does every second. Without this keep-alive, the
-     * server aborts the migration.
+     * Keeps a live migration alive by resending the VM's protection level. A real cluster sends
+     * this message every second, and a server aborts the migration if the messages stop.
      */
     private void sendKeepAlive() {
         lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), lab.spec().level());
@@ -61,6 +62,7 @@ class RealDiskBorrowingTest {
         awaitResult(lab.a.hypervisor().pairs().borrowDisks(lab.replicaId(1), lab.replicaId(2)));
     }
 
+    /** Asserts that QEMU's only named block nodes are the guest's disk and the mirror's copy. */
     private void assertUsesOnlyMirrorDisk() {
         assertThat(lab.qmp(lab.a, 1).blockNodes().keySet())
                 .filteredOn(blockNode -> !blockNode.startsWith("#"))
@@ -146,6 +148,7 @@ class RealDiskBorrowingTest {
                                 DiskHistory.HAS_RUN));
     }
 
+    /** Turns the migration target back into a plain mirror. */
     private void discardMigrationTarget() {
         awaitResult(
                 lab.b

@@ -31,9 +31,13 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests how disk mirroring resumes with a server that has outdated copies and no record of the
- * changes. Belay compares checksums and copies only the blocks that differ. These tests need root
- * and the BELAY_* environment variables.
+ * Tests how disk mirroring resumes when a server has outdated disk copies and there is no record of
+ * which blocks have changed. Belay compares checksums and copies only the blocks that differ. These
+ * tests need root and the BELAY_* environment variables.
+ *
+ * <p>In calls such as {@code lab.start(lab.a, 1)}, the number is the epoch, which identifies one
+ * replica of the VM. In file and block node names, "leg" means a disk copy: "leg1L.e3" is the local
+ * copy of disk 1 in epoch 3.
  */
 @Tag("disks")
 @Timeout(900)
@@ -123,7 +127,7 @@ class RealDiskComparisonTest {
         // Simulate writes that the disk lost or that were never acknowledged.
         writeByte(diskFile(lab.a, "data"), 20 * MIB, 1);
         writeByte(diskFile(lab.a, "data"), DATA_MIB * MIB - 1, 1);
-        // The other copy has a hole at this offset.
+        // The copy on lab.b has a hole at this offset.
         writeByte(diskFile(lab.a, "root"), 31 * MIB, 1);
     }
 
@@ -146,7 +150,8 @@ class RealDiskComparisonTest {
             assertCopiesIdentical(3);
             assertThat(lab.qmp(lab.b, 3).bitmaps("leg1L.e3")).isEmpty();
 
-            // The copies are also compared when the VM enters lockstep instead of plain mirroring.
+            // Check that the copies are also compared when the VM enters lockstep. Delete
+            // base.json, or the sync could use tracked changes and skip the comparison.
             awaitResult(lab.b.hypervisor().pairs().goSolo(lab.replicaId(3), lab.replicaId(4)));
             diskClient.awaitMoreReplies(10);
             Files.delete(vmDirectory(lab.a).resolve("base.json"));

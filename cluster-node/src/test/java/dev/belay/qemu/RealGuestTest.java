@@ -85,6 +85,7 @@ class RealGuestTest {
         assertThat(lab.events).isEmpty();
     }
 
+    /** {@code StopMode.LEAVE} is used when the server itself shuts down. */
     @Test
     void killsUnresponsiveGuestAfter30SecondsOnServerShutdown() {
         var replicaId = lab.replicaId("web", 1);
@@ -190,7 +191,10 @@ class RealGuestTest {
         }
     }
 
-    /** Makes the guest write more data than its disk file has already allocated. */
+    /**
+     * Makes the guest write more data than its disk file has allocated. The guest writes every
+     * request that it receives on port 8 to its disk.
+     */
     private void writeInGuest() {
         try {
             for (var i = 0; i < 60; i++) {

@@ -20,6 +20,9 @@ import org.junit.jupiter.api.Timeout;
  * Tests IPv6 in lockstep, where a real guest runs on both a primary and a secondary server.
  * Outgoing IPv6 frames are held back until the next checkpoint has copied the primary's state to
  * the secondary.
+ *
+ * <p>A replica "goes solo" when it continues without its peer. Replicas are identified by their
+ * epoch, which counts up from 1. The guest offers a shell on port 10.
  */
 @Tag("lockstep")
 @Timeout(1800)
@@ -28,8 +31,8 @@ class RealIpv6Test {
     private static final int TAKEOVERS = Boolean.getBoolean("belay.deep") ? 20 : 2;
 
     /**
-     * Replies to each line with two numbers: the previous timestamp and a new timestamp. Timestamps
-     * differ between the primary and the secondary.
+     * Replies to each line with two numbers: the timestamp from the previous reply, and a new
+     * timestamp. Timestamps differ between the primary and the secondary.
      */
     private static final String CHAINED_REPLY_SCRIPT =
             "old=0; while read l; do { read l; read l; read a b new c; } </proc/timer_list; echo $old $new; old=$new; done";
@@ -84,8 +87,8 @@ class RealIpv6Test {
     }
 
     /**
-     * Kills the primary right after a reply. If that reply had been sent before a checkpoint, the
-     * secondary would continue with a different timestamp.
+     * Kills the primary right after a reply. The secondary has the timestamp from that reply only
+     * if the reply was held back until a checkpoint.
      */
     @Test
     void connectionsSurviveTakeoverWithoutLosingState() throws Exception {

@@ -24,8 +24,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the sync of a large disk to its mirror server. A large sync must queue behind other bulk
- * transfers, and may spend a long time scanning the sparse file for holes.
+ * Tests the sync of a large disk from {@code lab.a} to a mirror on {@code lab.b}. A large sync may
+ * spend a long time scanning the sparse file for holes. It must also wait in a queue of bulk
+ * transfers on each of the two servers, and each queue has two slots.
+ *
+ * <p>The number after a server argument is the epoch that identifies the replica. {@code goSolo}
+ * makes a replica continue without its mirror.
  */
 @Tag("disks")
 @Timeout(900)
@@ -159,12 +163,14 @@ class RealLargeSyncTest {
                 .containsValue(TransferProgress.queued(jobs));
     }
 
-    /** Takes one slot in server a's queue of bulk transfers. */
     private BulkQueue.Slot occupySenderSlot(String job) {
         return lab.a.hypervisor().bulkQueue().acquire(BulkQueue.Urgency.START, 0, job, _ -> {});
     }
 
-    /** Takes one slot in server b's queue of incoming syncs. */
+    /**
+     * Takes one slot in the receiver's queue of incoming syncs, by preparing a mirror for another
+     * VM.
+     */
     private void occupyReceiverSlot(String vm) {
         awaitResult(
                 lab.b

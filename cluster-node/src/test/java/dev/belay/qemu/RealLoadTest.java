@@ -21,6 +21,7 @@ class RealLoadTest {
     private static final int VM_COUNT = 20;
     private static final int SAMPLE_COUNT = 100;
 
+    /** The request to port 8 of guest 3 makes that guest write to its disk. */
     @Test
     void reportsSeparateStatisticsForEachVm() throws Exception {
         try (var lab = new QemuLab(0)) {
@@ -67,10 +68,7 @@ class RealLoadTest {
         }
     }
 
-    /**
-     * Returns the total CPU time of all processes, because sampling also uses CPU time in the QEMU
-     * processes.
-     */
+    /** Counts all processes, because sampling also uses CPU time in QEMU. */
     private static Duration cpuTimeOfAllProcesses() {
         return ProcessHandle.allProcesses()
                 .flatMap(process -> process.info().totalCpuDuration().stream())

@@ -36,7 +36,11 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the image store with the real qemu-img. */
+/**
+ * Tests the image store with the real qemu-img. In the assertions, {@code reconcile} returns the
+ * images that the store has yet to fetch, and {@code problems} maps a usable image to an empty
+ * string.
+ */
 @Tag("guests")
 class RealLocalImageStoreTest {
     private static final int DATA_BYTES = 2 << 20;
@@ -215,10 +219,7 @@ class RealLocalImageStoreTest {
                 .hasBinaryContent(bytes);
     }
 
-    /**
-     * This test also checks that the store deletes the ".unfinished" file that an interrupted
-     * import left behind.
-     */
+    /** Also checks that the store deletes the ".unfinished" file of an interrupted import. */
     @Test
     void truncatedImageIsSetAsideAndFetchedAgain() throws IOException {
         importImage(createImageFile("raw"));
@@ -249,6 +250,10 @@ class RealLocalImageStoreTest {
                         }));
     }
 
+    /**
+     * Starts an import and returns its progress messages.
+     * @param registrar adds the image to the cluster, or returns the reason for refusing it
+     */
     private DataChannel startImport(Path file, Registrar registrar) {
         return new ProgressChannel(
                 imageStore.startImport("debian", file.toString(), registrar).toCompletableFuture().join());

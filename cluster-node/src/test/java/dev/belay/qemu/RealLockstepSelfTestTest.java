@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs {@link LockstepSelfTest}, which checks that a QEMU build can replicate a running VM, on a
- * real QEMU. These tests need root and the BELAY_* environment variables.
+ * Runs {@link LockstepSelfTest} with a real QEMU. These tests need root and the BELAY_* environment
+ * variables.
  */
 @Tag("lockstep")
 @Timeout(900)
@@ -51,7 +51,7 @@ class RealLockstepSelfTestTest {
                 .build();
     }
 
-    /** Returns a script that runs the given line and then the real QEMU. */
+    /** Returns a script that runs the shell command and then the real QEMU. */
     private Path wrapQemu(String shellCommand) {
         return TestProgram.writeScript(
                 dir.resolve("qemu"),
@@ -77,6 +77,10 @@ class RealLockstepSelfTestTest {
         await().atMost(Duration.ofMinutes(7)).until(() -> selfTest.problem().isEmpty());
     }
 
+    /**
+     * Waits until the self-test has passed or failed. Until then, its problem text says that it is
+     * running.
+     */
     private static void awaitOutcome(LockstepSelfTest selfTest) {
         await().atMost(Duration.ofMinutes(3))
                 .until(() ->

@@ -35,10 +35,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests the live migration of real guests. In a migration, {@code sync} transfers the VM and leaves
- * it paused on both servers, {@code awaitLockstep} confirms the transfer on the target, and {@code
- * goSolo} resumes the VM on one server. These tests need root and the BELAY_* environment
+ * Tests the live migration of real guests. These tests need root and the BELAY_* environment
  * variables.
+ *
+ * <p>Migration reuses three lockstep operations. {@code sync} transfers the VM and leaves it paused
+ * on both servers. {@code awaitSync} confirms that the target has received the VM. {@code goSolo}
+ * resumes the VM on one server.
+ *
+ * <p>The integer in calls such as {@code replicaId(2)} is an epoch, which identifies one instance
+ * of the VM.
  */
 @Tag("disks")
 @Timeout(900)
@@ -109,6 +114,10 @@ class RealMigrationTest {
         System.out.println("measured: " + timings);
     }
 
+    /**
+     * The guest counts requests in memory on port 7, and on its disk on port 8. With {@code
+     * fastPath}, QEMU opens the disk file itself instead of using a storage daemon.
+     */
     @ParameterizedTest
     @CsvSource({
         "SHARED,false",
@@ -141,13 +150,16 @@ class RealMigrationTest {
             diskClient.assertNoFailure();
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedLines = lab.storedLineCount();
-            // The client keeps writing meanwhile.
+            // The count is not exact, because the client keeps writing, one line per request.
             assertThat(storedLines)
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
 
-    /** On the fast path, QEMU itself locks the disk file, instead of a storage daemon. */
+    /**
+     * On the fast path, the disk file is locked by QEMU itself rather than by a storage daemon. The
+     * block node "leg0" represents the first disk.
+     */
     @Test
     void targetWaitsUntilSourceQemuReleasesDiskLock() throws Exception {
         startWithDisk(disk(DiskKind.SHARED).withFastPath(true));
@@ -251,7 +263,7 @@ class RealMigrationTest {
                 .until(() -> server.hypervisor().qmp(lab.replicaId(epoch)) != null);
     }
 
-    /** After the restarts, only the persisted state shows that the transfer has finished. */
+    /** After both nodes restart, only the persisted state shows that the transfer has finished. */
     @Test
     void completesWhenBothNodesRestartBeforeSwitchover() throws Exception {
         startWithDisk(DiskKind.SHARED);

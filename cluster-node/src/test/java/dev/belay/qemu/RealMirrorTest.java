@@ -37,10 +37,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests real guests whose disks are mirrored to a second server. A sync brings the mirror up to
- * date. After the mirror is lost, {@code goSolo} lets the guest continue without it, and QEMU's
- * dirty bitmaps record the writes for the next sync. These tests need root and the BELAY_*
- * environment variables.
+ * Tests real guests whose disks are mirrored to a second server. These tests need root and the
+ * BELAY_* environment variables.
+ *
+ * <p>A sync brings the mirror up to date. After the mirror is lost, {@code goSolo} lets the guest
+ * continue alone. QEMU's dirty bitmaps then record the writes for the next sync.
+ *
+ * <p>Arguments such as {@code (lab.a, 1)} identify a replica by its server and its epoch (a
+ * sequence number). The guest stores a line on its disk for each request to port 8.
  */
 @Tag("disks")
 @Timeout(900)
@@ -78,8 +82,8 @@ class RealMirrorTest {
                         .pairs()
                         .awaitSync(lab.replicaId(mirrorEpoch), lab.replicaId(primaryEpoch)));
         printElapsed("mirrored, " + timings, startNanos);
-        // No bitmap may remain on the local block node, because it would not record the mirrored
-        // writes.
+        // "leg0L" is the block node of the first disk's local copy. No bitmap may remain on it,
+        // because a bitmap there would not record the mirrored writes.
         assertThat(
                         lab.qmp(primary, primaryEpoch)
                                 .bitmaps("leg0L." + lab.replicaId(primaryEpoch).epoch()))
@@ -110,7 +114,6 @@ class RealMirrorTest {
         return server.settings.disksDir().resolve("legs").resolve(PairLab.VM).resolve("root.raw");
     }
 
-    /** Pauses the guest, and asserts that both disk copies are identical. */
     private void assertCopiesIdentical() throws IOException {
         var qmp = lab.qmp(lab.a, 1);
         qmp.run("stop");
@@ -189,7 +192,7 @@ class RealMirrorTest {
             acknowledgedWrites = diskClient.lastSequenceNumber();
         }
         lab.start(lab.b, 5);
-        // One record may have been written but not acknowledged.
+        // One line may have been written but not acknowledged.
         assertThat(lab.storedLineCount()).isBetween(acknowledgedWrites, acknowledgedWrites + 1);
     }
 
@@ -266,8 +269,8 @@ class RealMirrorTest {
                 lab.a.hypervisor().replicas().start(lab.replicaId(1), lab.spec(), DiskHistory.NONE));
         Files.write(rootDiskFile(lab.a), new byte[] {1}, StandardOpenOption.WRITE);
         var qmp = lab.qmp(lab.a, 1);
-        // Wait until the firmware reads the boot sector, because an earlier reset would make it
-        // hang.
+        // Wait until the firmware has read the boot sector, because an earlier reset would make the
+        // firmware hang.
         awaitNonzeroBlockStat(qmp, "rd_operations");
         DiskFaultInjector.failSectorReads(lab.storageQmp(lab.a, 1), 0, 0);
         qmp.run("system_reset");
@@ -289,8 +292,8 @@ class RealMirrorTest {
     }
 
     /**
-     * Belay reports the failed disk only after the sync has ended. During the sync, QEMU's error
-     * events refer to the copy job's block node instead of the disk.
+     * During a sync, QEMU's error events name the copy job's block node and do not identify the
+     * disk. Belay reports the failed disk only after the sync has ended.
      */
     @Test
     void localDiskFailureDuringSyncAbortsSyncAndIsReported() throws Exception {
@@ -328,9 +331,9 @@ class RealMirrorTest {
     }
 
     /**
-     * Interrupting a copy in the middle of a write can crash QEMU, but only occasionally, so the
-     * test interrupts several syncs. {@code
-     * GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0} makes such a crash more
+     * Interrupting a sync in the middle of a write can crash QEMU. The crash is rare, so the test
+     * interrupts several syncs. {@code
+     * GLIBC_TUNABLES=glibc.malloc.perturb=165:glibc.malloc.tcache_count=0} makes the crash more
      * likely.
      */
     @Test
@@ -393,9 +396,10 @@ class RealMirrorTest {
     }
 
     /**
-     * QEMU's "quorum" block driver sends each write to both copies. Detaching the mirror first
-     * removes it from that driver, and then starts a dirty bitmap. A write between these two steps
-     * would be missed by the next sync.
+     * QEMU's "quorum" block driver sends each write to the local disk and the mirror. Detaching the
+     * mirror takes two steps. First, a placeholder replaces the mirror in that driver. Then a dirty
+     * bitmap starts recording writes for the next sync. A write between these steps must fail,
+     * because it would reach neither the mirror nor the bitmap.
      */
     @Test
     @Tag("smoke")

@@ -22,8 +22,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Runs a real guest that has two CPUs, two disks and two NICs on two servers at once (lockstep).
- * This test needs root and the BELAY_* environment variables.
+ * Tests lockstep with a real guest that has two CPUs, two disks and two NICs. A replica is
+ * identified by its server ({@code lab.a} or {@code lab.b}) and its epoch number. A block node such
+ * as "leg0L.e3" is the local copy of disk 0 in epoch 3. This test needs root and the BELAY_*
+ * environment variables.
  */
 @Tag("lockstep")
 @Timeout(900)
@@ -102,7 +104,7 @@ class RealMultiDevicePairTest {
             awaitReplies(memoryClient, secondNicClient, diskClient);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedLines = lab.storedLineCount();
-            // The client keeps writing meanwhile.
+            // The count is inexact because the client keeps writing.
             assertThat(storedLines)
                     .isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
@@ -156,6 +158,9 @@ class RealMultiDevicePairTest {
         }
     }
 
+    /**
+     * Waits until the surviving replica detects the loss of its peer, and lets it continue alone.
+     */
     private void takeOver(QemuLab server, int survivorEpoch, int failedEpoch) throws Exception {
         RealPairTest.awaitEvent(server, ReplicaEvent.PeerLost.class);
         awaitResult(

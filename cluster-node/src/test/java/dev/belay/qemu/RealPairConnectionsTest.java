@@ -43,6 +43,7 @@ class RealPairConnectionsTest {
     @SuppressWarnings("NullAway.Init")
     private QemuLab primary;
 
+    /** Identifies the primary's replica. The secondary has the next epoch. */
     private int primaryEpoch = 1;
 
     @BeforeEach
@@ -65,8 +66,8 @@ class RealPairConnectionsTest {
         try (var serverSocket =
                 new ServerSocket(0, 50, InetAddress.getByName(lab.a.hostAddress()))) {
             serverSocket.setSoTimeout(TIMEOUT_MILLIS);
-            // Connect before lockstep starts. The guest's greeting on this port would differ
-            // between the servers and trigger a checkpoint.
+            // Connect to the guest's control port before lockstep starts. The greeting on that port
+            // would differ between the servers and trigger a checkpoint.
             var controlConnection =
                     track(IdleEchoConnection.connect(lab.guestAddress(), 9, TIMEOUT_MILLIS));
             controlConnection.readLine();
@@ -180,6 +181,9 @@ class RealPairConnectionsTest {
         return connection;
     }
 
+    /**
+     * Checks the echo connections, whose replies are numbered, and skips the control connection.
+     */
     private void verifyEchoConnections() throws IOException {
         for (var connection : connections) {
             if (connection.hasNumberedReplies()) {
@@ -199,10 +203,10 @@ class RealPairConnectionsTest {
     }
 
     /**
-     * Checks the connections that the guest opened just before the failover. They carried no data,
-     * so they triggered no checkpoint, and the secondary had not finished opening them. They must
-     * be reset and reopened from the same ports, unless an unrelated checkpoint happened to
-     * preserve them.
+     * Asserts that each connection either survived the failover, or was reset and reopened from the
+     * same port. The guest opened these connections just before the failover. Opening a connection
+     * triggers no checkpoint, and no data was sent. A connection therefore survives only if an
+     * unrelated checkpoint copied it to the secondary.
      */
     private void assertSurvivedOrReopened(
             ServerSocket serverSocket, List<IdleEchoConnection> unusedOutbound) throws IOException {

@@ -19,9 +19,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the packet filter of a lockstep guest, which runs on a primary and a secondary server at
- * once. QEMU compares the IPv4 output of both instances, but cannot compare IPv6. IPv6 is therefore
- * blocked in lockstep, and at protection level SYSTEM, which requests lockstep. These tests need
+ * Tests the packet filter of a lockstep guest. Lockstep relies on comparing the output of the
+ * primary and the secondary, and QEMU cannot compare IPv6 packets. By default, the filter drops
+ * them while a VM is in lockstep or has protection level SYSTEM.
+ *
+ * <p>The numbers passed to the lab are epochs, each of which identifies a replica. These tests need
  * root, IPv6 and the BELAY_* environment variables.
  */
 @Tag("lockstep")
@@ -71,7 +73,7 @@ class RealPairOutputTest {
         awaitIpv6Reachable();
 
         lab.sync(lab.a, 1, lab.b, 3);
-        // Simulates a delayed, outdated command.
+        // A delayed, outdated level change must not unblock IPv6 during lockstep.
         lab.a.hypervisor().pairs().setProtectionLevel(lab.replicaId(1), ProtectionLevel.RESTART);
         assertIpv6Blocked(lab.a);
         lab.qemuProcess(lab.a, 1).destroyForcibly();
@@ -83,9 +85,10 @@ class RealPairOutputTest {
     }
 
     /**
-     * A primary that lost contact must block its output, because the secondary may have taken over.
-     * In this test, the two QEMUs stay connected, so the restarted node can detect the earlier loss
-     * only from its persisted state.
+     * A primary that has lost contact with its secondary must block its output, because the
+     * secondary may have taken over. This test only simulates the loss, and the two QEMU processes
+     * stay connected. After the primary's node restarts, it can detect the loss only from its
+     * persisted state.
      */
     @Test
     void restartedNodeKeepsOutputBlockedAndReportsPeerLossAgain() throws Exception {
@@ -130,6 +133,7 @@ class RealPairOutputTest {
         }
     }
 
+    /** Reads the counter of the rule that drops IPv6, which matches on the EtherType. */
     private static long droppedPackets(QemuLab server) {
         return filterRules(server)
                 .lines()

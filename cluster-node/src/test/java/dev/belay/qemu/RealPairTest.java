@@ -41,12 +41,15 @@ import org.junit.jupiter.api.Timeout;
 
 /**
  * Tests real guests that run in lockstep as a pair of replicas: a primary and a secondary on
- * different servers. Checkpoints periodically copy the primary's state to the secondary. The
- * secondary keeps its disk writes since the last checkpoint in overlay files, and merges them into
- * its disk when it takes over.
+ * different servers. The secondary keeps its disk writes since the last checkpoint in overlay
+ * files, and merges them into its disk when it takes over. After a failure, the cluster would
+ * choose one replica to continue alone. The tests simulate that decision by calling {@code
+ * goSolo(survivor, formerPeer)}.
  *
- * <p>After a failure, the cluster would choose one replica to continue alone. The tests simulate
- * that decision by calling {@code goSolo}. They need root and the BELAY_* environment variables.
+ * <p>A replica is identified by its server and epoch, as in {@code (lab.a, 1)}. The guest counts
+ * the requests to port 7 in memory, and stores a line on its disk for each request to port 8. In
+ * the names of files and block nodes, "leg" means a server's copy of a disk. The tests need root
+ * and the BELAY_* environment variables.
  */
 @Tag("lockstep")
 @Timeout(900)
@@ -221,7 +224,7 @@ class RealPairTest {
             memoryClient.awaitMoreReplies(30);
             var acknowledgedWrites = diskClient.lastSequenceNumber();
             var storedLines = lab.storedLineCount();
-            // The client keeps writing meanwhile.
+            // The count is inexact because the client keeps writing.
             assertThat(storedLines).isBetween(acknowledgedWrites, diskClient.lastSequenceNumber() + 1);
         }
     }
@@ -352,8 +355,7 @@ class RealPairTest {
                     .isEqualTo(new PairRole.Primary(lab.replicaId(2)));
             assertThat(awaitResult(lab.b.hypervisor().replicas().reattach()).getFirst().pairRole())
                     .isEqualTo(new PairRole.Secondary(lab.replicaId(1)));
-            // The restarted node must confirm lockstep, although it was established before the
-            // restart.
+            // The secondary's new node process must detect that the pair is already in lockstep.
             awaitSecondaryInLockstep();
             diskClient.awaitMoreReplies(10);
             lab.qemuProcess(lab.a, 1).destroyForcibly();
@@ -552,6 +554,10 @@ class RealPairTest {
         return storageDaemon;
     }
 
+    /**
+     * After the restart, the overlays must be gone, leaving only the disk copy and its three
+     * metadata files.
+     */
     @Test
     @Tag("smoke")
     void restartAfterCrashDuringTakeoverKeepsLatestWrites() throws Exception {
@@ -588,8 +594,8 @@ class RealPairTest {
                 diskClient.assertNoFailure();
                 assertThat(System.nanoTime()).isLessThan(deadlineNanos);
             }
-            // The guest is writing again, so the marker that would make the next start merge the
-            // overlays must be gone.
+            // A marker file makes the next start merge the overlays. The marker must be gone by
+            // now, because that merge would overwrite the guest's new writes.
             var markerExists =
                     lab.b.settings.disksDir().resolve("legs/web/mark.json").toFile().exists();
             System.out.println(
@@ -646,7 +652,10 @@ class RealPairTest {
         }
     }
 
-    /** The retry must not merge the overlays again, because the disks now hold newer data. */
+    /**
+     * The first attempt fails because the bridge is missing. The retry must not merge the overlays
+     * again, because the disks now hold newer data.
+     */
     @Test
     void retriedTakeoverResumesWhereItFailed() throws Exception {
         try (var diskClient = startWritingInLockstep()) {
@@ -678,14 +687,15 @@ class RealPairTest {
         }
     }
 
+    /** The marker contains "OVERLAID" while the overlays hold writes that must be merged. */
     private String readOverlayMarker() throws IOException {
         var markerFile = lab.b.settings.disksDir().resolve("legs/web/mark.json");
         return Files.exists(markerFile) ? Files.readString(markerFile) : "";
     }
 
     /**
-     * The guest resumes and runs until it needs the failed disk, which happens immediately in this
-     * test.
+     * The guest resumes on the secondary, but the takeover cannot finish, because the secondary's
+     * disk has failed.
      */
     @Test
     void diskFailureDuringTakeoverLosesNoData() throws Exception {
@@ -770,7 +780,6 @@ class RealPairTest {
         }
     }
 
-    /** Waits until the primary reports checkpoint statistics. */
     private void awaitCheckpointStatistics() throws Exception {
         for (var deadlineNanos = System.nanoTime() + TIMEOUT.toNanos();
                 lab.a.hypervisor().inspector().lockstepStatistics().stream()
@@ -886,8 +895,8 @@ class RealPairTest {
     }
 
     /**
-     * The secondary must be kept, because it has an intact copy of the sector and may have to take
-     * over.
+     * The secondary has an intact copy of the sector and may have to take over. If the primary
+     * reported a peer loss, the cluster would drop that secondary.
      */
     @Test
     void unreadableSectorOnPrimaryIsNotReportedAsPeerLoss() throws Exception {

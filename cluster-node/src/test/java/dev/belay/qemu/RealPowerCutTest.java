@@ -81,6 +81,10 @@ class RealPowerCutTest {
         lab.startWriters(DATA_MIB * 256 / 8);
     }
 
+    /**
+     * Cuts and restores the server's power. The boot ID in the copy's metadata is changed to
+     * simulate a reboot.
+     */
     private void powerCycle(QemuLab server, int epoch) throws IOException {
         lab.awaitWrites(primary, primaryEpoch, 50 + random.nextInt(600));
         var drive = new SimulatedDrive(server);
@@ -101,6 +105,10 @@ class RealPowerCutTest {
         }
     }
 
+    /**
+     * Makes the primary drop its failed peer ("go solo") and pair again. Asserts that only the
+     * changed blocks are copied.
+     */
     private void resyncPeer() {
         awaitResult(
                 primary.hypervisor()
@@ -193,8 +201,8 @@ class RealPowerCutTest {
     }
 
     /**
-     * Shows that the other tests can fail: without the bitmaps, a power cut must lose data. The
-     * test repeats the cut, because a cut just after a flush loses nothing.
+     * Clears the dirty bitmaps on purpose, to prove that the comparison in the other tests detects
+     * lost data. A power cut just after a flush loses nothing, so the test may need several cuts.
      */
     @Test
     void copiesDifferWhenBitmapsAreCleared() throws Exception {

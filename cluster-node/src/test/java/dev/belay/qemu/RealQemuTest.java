@@ -37,20 +37,20 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the life cycle of real guests on a single server. Each start of a VM has a higher epoch
- * number. QEMU and its storage daemon each have a watchdog process, which pauses or kills them when
- * the server's lease (its permission to run VMs) expires. These tests need root and the BELAY_*
- * environment variables.
+ * Tests the life cycle of real guests on a single server. QEMU and its storage daemon each have a
+ * watchdog process, which pauses (process state T) or kills them when the server's lease expires.
+ * These tests need root and the BELAY_* environment variables.
+ *
+ * <p>The number passed to {@code replicaId} or {@code qemu} is the epoch, which increases with each
+ * start of a VM. The number passed to {@code spec}, {@code awaitEcho} or {@code bootId} selects the
+ * guest's IP address.
  */
 @Tag("failover")
 @Timeout(900)
 class RealQemuTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
-    /**
-     * A lease for tests that wait for expiry. It is still long enough to survive a brief stall of
-     * the test machine.
-     */
+    /** Expires soon enough for a test, but survives a brief stall of the test machine. */
     private static final Duration SHORT_LEASE = Duration.ofSeconds(4);
 
     private static final DiskSpec EMPTY_DISK =
@@ -120,6 +120,7 @@ class RealQemuTest {
 
     /**
      * The log is truncated while QEMU has it open, so QEMU must not keep writing at its old offset.
+     * The pattern checks for O_APPEND (octal 2000).
      */
     @Test
     void serialLogIsOpenedInAppendMode() throws Exception {
@@ -240,8 +241,8 @@ class RealQemuTest {
     }
 
     /**
-     * Simulates a server that is itself a VM and was paused by its host. Its clock stood still, so
-     * it can no longer trust its current lease.
+     * Simulates a server that is itself a VM and was paused by its host. The server's clock stopped
+     * too, so the server cannot tell whether its lease has expired.
      */
     @Test
     void guestWaitsForNextLeaseAfterServerPause() throws Exception {
@@ -260,7 +261,10 @@ class RealQemuTest {
         assertThat(lab.bootId(1)).isEqualTo(bootId);
     }
 
-    /** A paused guest would keep the disk's lock, so the VM could not start anywhere else. */
+    /**
+     * If the guest were only paused, it would keep the disk's lock, and the VM could not start
+     * anywhere else.
+     */
     @Test
     void guestWithSharedDiskIsKilledOnLeaseExpiry() throws Exception {
         var image = createSharedImage();
@@ -309,8 +313,8 @@ class RealQemuTest {
         assertThat(qemu("web", 1).isAlive()).isTrue();
         assertThatThrownBy(() -> lab.request(1, 7, "hello", Duration.ofSeconds(2)))
                 .isInstanceOf(IOException.class);
-        // The guest replies again after a renewal, which shows that only the packet filter had
-        // blocked it.
+        // A reply after the renewal shows that the guest stayed alive while the packet filter
+        // blocked its output.
         lab.resumeRenewingLease();
         assertThat(lab.awaitEcho(1)).contains("hello");
     }
@@ -356,7 +360,6 @@ class RealQemuTest {
         lab.awaitEcho(1);
         assertThat(lab.bootId(1)).isEqualTo(bootId);
         assertThat(lab.events).isEmpty();
-        // Check that the restarted node also monitors the storage daemon.
         processOrWatchdog("web", 1, ReplicaFiles.Role.STORAGE, false).destroyForcibly();
         assertThat(lab.nextEvent(TIMEOUT)).isInstanceOf(ReplicaEvent.DiskFailed.class);
     }

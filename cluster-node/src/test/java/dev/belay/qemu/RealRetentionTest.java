@@ -26,7 +26,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks that a backup counts as running until old backups have been pruned. Otherwise, the VM
+ * Checks that a backup job counts as running until it has pruned the old backups. Otherwise, the VM
  * could be reverted to a backup that is about to be deleted.
  */
 @Tag("backup")

@@ -80,7 +80,6 @@ class ReplicaReattacherTest {
                     .extracting(ReplicaStatus::replicaId)
                     .containsExactly(replicaId("bad"));
 
-            // The exit is reported once the obstacle has been removed.
             Files.delete(cleanupObstacle);
             var event = events.poll(30, TimeUnit.SECONDS);
             assertThat(event).hasFieldOrPropertyWithValue("cause", Cause.DIED);
@@ -109,8 +108,8 @@ class ReplicaReattacherTest {
     }
 
     /**
-     * Checking the QEMU installation uses CPU time. That could delay lease renewal, so that
-     * watchdogs pause the running VMs.
+     * A check of the QEMU installation uses CPU time and could delay lease renewal. If the lease
+     * expired, the watchdogs would pause the running VMs.
      */
     @Test
     void reattachDoesNotTriggerInstallationCheck() {

@@ -39,8 +39,9 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /**
-     * Runs the checks. The argument selects the hypervisor: {@code own} is the QEMU that Belay
-     * launches itself, while {@code qemu} and {@code xen} use libvirt.
+     * Runs the checks, each of which continues from the state that the previous one left. The
+     * argument selects the hypervisor: {@code own} is the QEMU that Belay launches itself, while
+     * {@code qemu} and {@code xen} use libvirt.
      */
     public static void main(String[] args) throws Exception {
         var leaseDuration = Duration.ofSeconds(args[0].equals("xen") ? 20 : 5);
@@ -224,6 +225,10 @@ record ReplicasContract(QemuLab lab, VmSpec spec, Duration leaseDuration) {
         return (ReplicaEvent.Exited) event;
     }
 
+    /**
+     * Port 8 of the guest appends a line to the disk and replies with the number of lines stored so
+     * far.
+     */
     private void startAndAppendLine(int epoch, String expectedLineCount) throws Exception {
         awaitResult(start(epoch));
         lab.awaitEcho(0);

@@ -48,6 +48,11 @@ class ReplicasContractTest {
         runContract("xen", "../src/test/resources/xen-host.sh", dir.toString());
     }
 
+    /**
+     * Runs the contract in a new JVM.
+     * @param hypervisor "own" for Belay's bundled QEMU, or the libvirt driver "qemu" or "xen"
+     * @param hostCommand a command that sets up the host and then runs the JVM
+     */
     private static void runContract(String hypervisor, String... hostCommand) throws IOException {
         var builder = new ProcessBuilder(hostCommand).redirectErrorStream(true);
         builder.command()

@@ -73,7 +73,6 @@ final class SequenceCheckingClient implements AutoCloseable {
         }
     }
 
-    /** Waits for this many further replies, and fails if the connection fails. */
     void awaitMoreReplies(int count) throws InterruptedException {
         var targetCount = replyCount + count;
         while (replyCount < targetCount) {

@@ -11,10 +11,8 @@ public final class SettingsWithoutQemu {
     private SettingsWithoutQemu() {}
 
     /**
-     * Creates the settings.
-     *
-     * @param selfTestDir the directory for the results of the QEMU self-test, or empty to skip that
-     *     test
+     * Returns settings that store the results of the QEMU self-test in {@code selfTestDir}. If that
+     * argument is absent, the self-test is skipped.
      */
     public static QemuSettings create(Path dir, Optional<Path> selfTestDir) {
         return TestSettings.builderIn(dir)

@@ -7,8 +7,10 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Stores a test server's VM disks on a simulated drive that can lose power or hang. The drive has a
- * volatile write cache. It works like {@code CachedDrive} in the cluster tests.
+ * Stores a test server's VM disks on a simulated drive that can lose power or hang. The drive
+ * consists of two nested file systems. The inner file system, "data", holds the VM disks. The outer
+ * file system, "platter", holds the image file of "data". The page cache of "platter" acts as the
+ * drive's volatile write cache.
  */
 record SimulatedDrive(QemuLab server) implements AutoCloseable {
     /**

@@ -53,7 +53,7 @@ class SpecCheckCacheTest {
     }
 
     /**
-     * Queries the cache after the given time, and returns the total number of cache misses so far.
+     * Advances the clock, queries the cache, and returns the total number of cache misses so far.
      */
     private int missCountAfterQuery(Duration elapsed) {
         clock.addAndGet(elapsed.toNanos());

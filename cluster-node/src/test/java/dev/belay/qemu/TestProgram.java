@@ -8,9 +8,11 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Creates executables that a test can run immediately. Linux refuses to execute a file that is open
- * for writing (ETXTBSY). If this JVM wrote the file, a concurrently forked child could inherit the
- * open descriptor, so a separate process writes it instead.
+ * Creates executables that a test can run immediately.
+ *
+ * <p>A separate process writes each file, because Linux refuses to execute a file that is open for
+ * writing (ETXTBSY). If this JVM wrote the file, a concurrently forked child could inherit the
+ * descriptor and keep the file open.
  */
 public final class TestProgram {
     private static final Duration TIMEOUT = Duration.ofSeconds(30);

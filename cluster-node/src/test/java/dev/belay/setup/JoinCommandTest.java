@@ -31,7 +31,8 @@ import picocli.CommandLine;
 
 /**
  * Tests the commands that create or join a cluster, and verifies that a node can load the resulting
- * files.
+ * files. A command that is created with {@code _ -> true} treats every address as belonging to this
+ * machine.
  */
 class JoinCommandTest {
     private final TestNode node = new TestNode();
@@ -80,6 +81,7 @@ class JoinCommandTest {
         assertThat(output.toString()).contains("already node bravo");
     }
 
+    /** A join token ends in a dot and the certificate fingerprint of the node that issued it. */
     @Test
     void sendsTokenOnlyToNodeThatIssuedIt() throws IOException {
         var bravoConfig = writeConfig("bravo");
@@ -235,7 +237,7 @@ class JoinCommandTest {
         assertThat(directory.resolve("delta/cluster.json")).doesNotExist();
     }
 
-    /** The result does not depend on whether this machine supports WireGuard. */
+    /** Neither case needs WireGuard, so this test passes on any machine. */
     @Test
     void disablesEncryptionForIpv6OrOnRequest() throws IOException {
         var ipv6Config = writeConfig("ipv6");

@@ -45,6 +45,7 @@ class TunnelSetupTest {
         assertThat(withoutTun.remedy().orElseThrow()).contains("--device /dev/net/tun");
     }
 
+    /** PROGRAM is the userspace implementation. */
     @Test
     void selectsWireGuardImplementationFromProbeOutput() {
         assertThat(probeWithFailingProgram("ip", "Error: Unknown device type.").implementation())

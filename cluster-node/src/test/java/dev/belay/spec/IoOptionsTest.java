@@ -10,6 +10,10 @@ import java.io.IOException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the disk options {@code fastPath} and {@code preallocate}, and the NIC option {@code
+ * vhost}.
+ */
 class IoOptionsTest {
     private static SpecParser.Result parse(String diskFields, String nicFields) throws IOException {
         return SpecReader.read(

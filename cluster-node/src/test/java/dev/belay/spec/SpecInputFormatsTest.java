@@ -162,8 +162,9 @@ class SpecInputFormatsTest {
     }
 
     /**
-     * The first column replaces the line {@code cpus: 2}, with uppercase placeholders for special
-     * characters. The second is the expected error.
+     * The first column replaces the line {@code cpus: 2}, and the second is the expected error.
+     * Uppercase words stand for special characters, such as ZERO for a zero-width space and NEXT
+     * for a newline.
      */
     @ParameterizedTest
     @CsvSource(

@@ -154,6 +154,7 @@ class SpecParserTest {
                 .contains("16384 bytes");
     }
 
+    /** YAML 1.1 would read such a MAC address as a base-60 number. */
     @Test
     void readsUnquotedAllDigitMacAsText() {
         var spec =

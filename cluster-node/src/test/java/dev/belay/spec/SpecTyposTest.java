@@ -13,7 +13,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests the error messages for common typos, and for files that belong to other products. */
+/**
+ * Tests the error messages for common typos in VM specs, and for files that belong to other
+ * products. In the test data, a semicolon stands for a line break.
+ */
 class SpecTyposTest {
     private static final String DISKS = "disks: [{name: root, kind: mirrored, sizeMiB: 64}]\n";
     private static final String BASE_SPEC = "name: web\nmemoryMiB: 64\n";
@@ -29,7 +32,6 @@ class SpecTyposTest {
         };
     }
 
-    /** In the first column, a semicolon stands for a line break. */
     @ParameterizedTest
     @CsvSource(
             delimiter = '|',

@@ -18,12 +18,16 @@ class SelfSignedCertificateTest {
 
     @TempDir private Path directory;
 
+    /**
+     * Returns the fingerprint of the certificate that is in use once the given time has elapsed.
+     */
     private Fingerprint loadOrCreateAfter(Duration elapsed) throws IOException {
         return SelfSignedCertificate.loadOrCreate(
                         directory, "alpha", "10.0.0.11", NOW.plus(elapsed))
                 .fingerprint();
     }
 
+    /** The certificate is valid for ten years. */
     @Test
     void reusesCertificateUntilOneYearBeforeExpiry() throws IOException {
         var originalFingerprint = loadOrCreateAfter(Duration.ZERO);

@@ -136,8 +136,8 @@ class LocalTunnelTest {
     }
 
     /**
-     * An administrator's routing rule may send all packets, including the probe, over the physical
-     * network.
+     * A node probes its peer to confirm that the tunnel works. An administrator's routing rule may
+     * send all packets, including that probe, over the physical network.
      */
     @Test
     void ignoresProbeReplyThatBypassesTunnel() throws IOException {
@@ -158,8 +158,8 @@ class LocalTunnelTest {
     }
 
     /**
-     * A peer that is down cannot read this node's next key, and would reject its traffic after the
-     * rotation. In the first loop, the peer is down in every tenth step.
+     * A peer cannot read this node's next key while the peer is down. Without that key, the peer
+     * would reject this node's traffic after the rotation.
      */
     @Test
     void rotatesKeyOnlyAfterPeersHadTimeToReadNextKey() throws IOException {

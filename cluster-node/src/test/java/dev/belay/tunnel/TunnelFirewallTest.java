@@ -16,7 +16,6 @@ class TunnelFirewallTest {
                     7359,
                     new TreeSet<>(List.of(7350, 7360)));
 
-    /** The rule sets passed to the fake nft. */
     private final List<String> rulesetsSentToNft = new ArrayList<>();
 
     private boolean areRulesInstalled;
@@ -83,7 +82,7 @@ class TunnelFirewallTest {
         assertThat(rulesetsSentToNft.getLast()).contains("10.0.0.12");
     }
 
-    /** The process that closed the ports terminated before it could reopen them. */
+    /** An earlier process closed the ports and exited without reopening them. */
     @Test
     void retriesOpeningPortsUntilSuccessful() {
         newFirewall().closePorts();

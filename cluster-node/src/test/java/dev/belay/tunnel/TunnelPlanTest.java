@@ -14,7 +14,11 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** A plan lists a node's WireGuard peers and says whether its unencrypted ports are closed. */
+/**
+ * A plan lists a node's WireGuard peers and says whether its unencrypted ports are closed. The last
+ * argument of {@link TunnelPlan#nextPlan} holds the keys of the peers that have replied through the
+ * tunnel.
+ */
 class TunnelPlanTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final ServerName CHARLIE = new ServerName("charlie");
@@ -73,8 +77,8 @@ class TunnelPlanTest {
     }
 
     /**
-     * A second node may join before the request for encryption is committed. That node still sends
-     * plaintext.
+     * A second node may join before the request for encryption is committed. Such a node starts out
+     * sending plaintext, so closed ports would lock it out.
      */
     @Test
     void firstNodeKeepsPortsOpenUntilAllNodesEncrypt() {
@@ -184,7 +188,10 @@ class TunnelPlanTest {
                 .isEqualTo(new TunnelPlan(2, joinPlan.peers(), true));
     }
 
-    /** The peer starts using its next key before the cluster state lists that key as current. */
+    /**
+     * During key rotation, a peer uses its new key before the cluster state lists that key as
+     * current.
+     */
     @Test
     void switchesToNextKeyOncePeerUsesIt() {
         var nextKey = "N".repeat(43) + "=";

@@ -12,8 +12,8 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * Measures the CPU load from other programs. Guests and nodes that are starved of CPU appear
- * broken, so the user is warned of a high load.
+ * Measures the CPU load from other programs, and warns the user if it is high. A high load starves
+ * the guests and nodes, which then appear broken.
  */
 final class BackgroundLoad {
     private static final Path PROC_STAT = Path.of("/proc/stat");

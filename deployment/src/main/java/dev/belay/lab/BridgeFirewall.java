@@ -4,8 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Allows forwarding on a lab's bridge. Docker configures iptables to drop bridged traffic and may
- * start at any time, so the rule is added even if Docker is not running.
+ * Adds an iptables rule that allows forwarding on a lab's bridge, because Docker makes iptables
+ * drop bridged traffic. Docker may start at any time, so the rule is added even if Docker is not
+ * running.
  */
 final class BridgeFirewall {
     private static final String IPTABLES = "iptables";
@@ -22,7 +23,7 @@ final class BridgeFirewall {
 
     private static void changeRule(String operation, String bridge) {
         if (!Shell.isInstalled(IPTABLES)) {
-            return; // Without iptables, nothing blocks forwarding.
+            return; // Without iptables, there is no iptables rule to override.
         }
         var command = new ArrayList<>(List.of(IPTABLES, "--wait", "10", operation, "FORWARD"));
         command.addAll(List.of("-i", bridge, "-o", bridge, "-j", "ACCEPT"));

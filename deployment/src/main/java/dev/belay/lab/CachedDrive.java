@@ -36,7 +36,7 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     void create(Optional<Path> contents) throws IOException {
         Files.createDirectories(backingMountPoint);
         Files.createDirectories(mountPoint);
-        // A repair may copy the disk image, so leave space for two images.
+        // Leave space for two drive images, because awaitDetachOrReplaceImage may make a copy.
         format(backingImage, "160G");
         mountBackingFileSystem();
         contents.ifPresentOrElse(
@@ -66,7 +66,10 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
                 file.toString());
     }
 
-    /** Mounts without barriers: the host never loses power, so flushes need not reach its disk. */
+    /**
+     * Mounts without barriers. Power cuts are only simulated, so flushes need not reach the host's
+     * disk.
+     */
     private void mountBackingFileSystem() {
         Shell.run(
                 "mount",
@@ -127,8 +130,9 @@ record CachedDrive(Path backingImage, Path backingMountPoint, Path mountPoint) {
     }
 
     /**
-     * Waits for the image's loop device to be released. On timeout, replaces the image with a copy,
-     * because mounting the original would reuse the loop device and its failed file system.
+     * Waits until the image's loop device is released. Mounting the image any earlier would reuse
+     * that device, whose file system has failed. If the wait times out, this method replaces the
+     * image with a copy, which gets a new loop device.
      */
     private static void awaitDetachOrReplaceImage(Path file, Duration timeout) {
         if (!Await.until(

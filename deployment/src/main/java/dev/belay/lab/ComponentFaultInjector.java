@@ -7,7 +7,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/** Breaks and repairs the disks and network uplinks of the nodes in a {@link Lab}. */
+/**
+ * Breaks and repairs the disks and network uplinks of the nodes in a {@link Lab}. Each node's
+ * active faults are recorded in its {@link FaultMarkers}.
+ */
 final class ComponentFaultInjector {
     private final LabHandle lab;
     private final LabDisks disks;
@@ -89,7 +92,10 @@ final class ComponentFaultInjector {
         return new LabNetwork(lab.state());
     }
 
-    /** Thaws the disk, because processes that are blocked on it cannot exit. */
+    /**
+     * Thaws the disk if it has an injected hang, because processes that are blocked on it cannot
+     * exit.
+     */
     void thawHungDisk(String node) {
         if (lab.faultMarkers(node).activeFaults().contains(ComponentFault.DISK_HANG)) {
             disks.thaw(node);
@@ -97,7 +103,8 @@ final class ComponentFaultInjector {
     }
 
     /**
-     * Skips a disk that has failed or is read-only, because remounting it would clear the fault.
+     * Simulates a power cut of the node's disk. Does nothing for a failed or read-only disk,
+     * because the simulation would remount the disk and so clear its fault.
      */
     void dropUnflushedWrites(String node) {
         var markers = lab.faultMarkers(node);
@@ -112,7 +119,7 @@ final class ComponentFaultInjector {
         }
     }
 
-    /** Injects faults again if simulating the power cut removed them as a side effect. */
+    /** Restores the faults that a simulated power cut clears as a side effect. */
     void reinjectAfterPowerCut(String node) {
         var markers = lab.faultMarkers(node);
         for (var component : Component.values()) {

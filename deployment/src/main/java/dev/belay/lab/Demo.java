@@ -22,8 +22,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Implements {@code belay demo}, which shows three scenarios in a temporary local cluster ({@link
- * Lab}). First, a VM restarts after a power cut. Then a lockstep VM, which runs on two servers at
- * once, survives power cuts. Finally, a VM survives a disk failure.
+ * Lab}): a VM restarts after a power cut, a lockstep VM survives power cuts, and a VM survives a
+ * disk failure.
  */
 @Command(
         name = "demo",
@@ -36,7 +36,7 @@ public final class Demo implements Callable<Integer> {
     private static final String VM = "demo";
 
     /**
-     * The demo powers off one server three times in a minute. By default, Belay would quarantine
+     * The demo powers off one server three times in a minute, and by default Belay would quarantine
      * such an unreliable server.
      */
     private static final String NO_QUARANTINE_SETTING = "belay.calm.cool-down = 1s";
@@ -99,8 +99,8 @@ public final class Demo implements Callable<Integer> {
     }
 
     /**
-     * Removes the lab unless {@code --keep} was given. Only the first call has an effect, because
-     * the shutdown hook calls this method too.
+     * Removes the lab unless {@code --keep} was given. Both {@link #call} and the shutdown hook
+     * call this method; only the first call has an effect.
      */
     private void cleanUp() {
         if (skipCleanup.compareAndSet(false, true)) {
@@ -318,7 +318,7 @@ public final class Demo implements Callable<Integer> {
                         .stripTrailing());
     }
 
-    /** Polls for the report, which may appear only after the guest responds again. */
+    /** Polls for the report, because the guest may respond before the report is available. */
     private static Optional<JsonNode> awaitFailoverReport(Lab lab) {
         var deadline = TimeMark.after(REPORT_TIMEOUT);
         do {

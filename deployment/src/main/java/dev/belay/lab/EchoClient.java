@@ -57,6 +57,7 @@ public final class EchoClient implements AutoCloseable {
         thread.start();
     }
 
+    /** Records when the test injected the fault whose downtime is being measured. */
     public synchronized void markFault(Instant at) {
         faultAt = Optional.of(at);
     }
@@ -117,8 +118,8 @@ public final class EchoClient implements AutoCloseable {
         replies++;
         wrongReplies += isCorrect ? 0 : 1;
         connections += isNewConnection ? 1 : 0;
-        // Compare the connection time, not the reply time: a reply from before the fault may arrive
-        // late.
+        // The arrival time cannot show that the guest has recovered, because a reply sent before
+        // the fault may arrive after the fault. Use the time at which the connection was opened.
         var isAfterFault = faultAt.isPresent() && connectedAt.isAfter(faultAt.get());
         if (isAfterFault && firstReplyAfterFault.isEmpty()) {
             firstReplyAfterFault = Optional.of(now);

@@ -23,8 +23,8 @@ record FaultMarkers(Path directory) {
     }
 
     /**
-     * Returns the lock to hold while breaking or repairing the component. Concurrent repairs would
-     * otherwise check and mount the same disk at once.
+     * Returns the lock to hold while breaking or repairing the component. Without it, two threads
+     * could check and mount the same disk concurrently. The lock does not exclude other processes.
      */
     Object lockFor(Component component) {
         return LOCKS.computeIfAbsent(markerFile(component), _ -> new Object());

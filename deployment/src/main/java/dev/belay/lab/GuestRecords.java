@@ -28,7 +28,10 @@ record GuestRecords(String address) {
         return send("?", 1);
     }
 
-    /** Sends a line repeatedly, and returns the record count from the last reply. */
+    /**
+     * Sends a line repeatedly, and returns the record count from the last reply. The guest stores
+     * each line as a record, except for "?", which only queries the count.
+     */
     private long send(String line, int times) {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(address, PORT), TIMEOUT_MILLIS);

@@ -19,13 +19,13 @@ import java.util.function.Function;
  * <pre>{@code
  * try (var lab = Lab.up(LabOptions.of("try", 2, 1).boundToThisProcess())) {
  *     var guest = lab.createVm(TestVm.of("web"));
- *     lab.kill(lab.serversRunning("web").getFirst());
+ *     lab.cutPower(lab.serversRunning("web").getFirst());
  *     lab.awaitGuest(guest.address(), Duration.ofSeconds(30));
  * }
  * }</pre>
  *
- * <p>A lab's state is in the kernel and in files, so the lab outlives this process, and any number
- * of processes may {@link #open} and control it. A lab requires root.
+ * <p>A lab's state is in the kernel and in files, so the lab can outlive this process, and any
+ * number of processes may {@link #open} and control it. A lab requires root.
  */
 public final class Lab implements AutoCloseable {
     private final LabHandle handle;
@@ -41,7 +41,6 @@ public final class Lab implements AutoCloseable {
         BOTH
     }
 
-    /** A VM and its IP address. */
     public record Guest(String name, String address) {}
 
     /**
@@ -70,7 +69,6 @@ public final class Lab implements AutoCloseable {
         return new Lab(LabLifecycle.up(options));
     }
 
-    /** Opens an existing lab. */
     public static Lab open(String name) {
         return open(name, LabStore.defaultHome());
     }
@@ -84,12 +82,11 @@ public final class Lab implements AutoCloseable {
         return new Lab(new LabHandle(store, name, _ -> {}));
     }
 
-    /** Returns a handle to the same lab that reports progress to the given listener. */
+    /** Returns a view of the same lab whose operations report progress to the given listener. */
     public Lab withProgress(LabOptions.ProgressListener progress) {
         return new Lab(new LabHandle(handle.store(), handle.name(), progress));
     }
 
-    /** Returns the names of all labs in the given home directory. */
     public static List<String> list(Path home) {
         var store = new LabStore(home);
         return store.labNames().stream()
@@ -111,7 +108,6 @@ public final class Lab implements AutoCloseable {
         down();
     }
 
-    /** Returns the named lab if this process started it. */
     static Optional<Lab> ownedByThisProcess(String name, Path home) {
         return new LabStore(home)
                 .read(name)
@@ -181,7 +177,10 @@ public final class Lab implements AutoCloseable {
         return handle.files(handle.state().node(node).name());
     }
 
-    /** Returns the names of all nodes, servers first. */
+    /**
+     * Returns the names of all nodes: the initial servers, the witnesses, and then any servers that
+     * were added later.
+     */
     public List<String> nodes() {
         return handle.nodes();
     }
@@ -211,7 +210,7 @@ public final class Lab implements AutoCloseable {
         return handle.state().node(node).api();
     }
 
-    /** Returns the API URIs of all nodes that are powered on. */
+    /** Returns the API URIs of all nodes that are powered on and have a working uplink. */
     public List<URI> apiUris() {
         return handle.apiUris();
     }
@@ -248,14 +247,14 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Returns a VM's QEMU processes from the kernel's process table, independently of what Belay
-     * reports.
+     * Returns a VM's newest QEMU process on each server. The result comes from the kernel's process
+     * table, independently of what Belay reports.
      */
     public List<Qemu> qemus(String vm) {
         return new LabGuests(handle).qemus(vm);
     }
 
-    /** Returns a VM's QEMU processes, except those suspended by SIGSTOP. */
+    /** Like {@link #qemus}, but ignores processes that are suspended by SIGSTOP. */
     public List<Qemu> unpausedQemus(String vm) {
         return new LabGuests(handle).unpausedQemus(vm);
     }
@@ -286,10 +285,7 @@ public final class Lab implements AutoCloseable {
         new LabInspector(handle).awaitReady(List.of(node), timeout);
     }
 
-    /**
-     * Waits until a VM runs in lockstep, that is, on two servers at once. Reports progress while
-     * waiting.
-     */
+    /** Waits until a VM runs in lockstep, and reports progress meanwhile. */
     public void awaitLockstep(String vm, Duration timeout) {
         new LabGuests(handle).awaitLockstep(vm, timeout);
     }
@@ -302,8 +298,7 @@ public final class Lab implements AutoCloseable {
 
     /**
      * Simulates a power cut. The node's links drop before its processes get SIGKILL, so peers
-     * receive no FIN or RST. Its data directory is kept.
-     *
+     * receive no FIN or RST. The node's data directory is kept.
      * @return the time just before the links dropped
      */
     public Instant cutPower(String node) {
@@ -311,9 +306,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Sends SIGKILL to all of a node's processes while its links stay up, so peers receive FIN and
-     * RST. A later start does not count as a reboot.
-     *
+     * Sends SIGKILL to a node's processes, except any tunnel daemon. The node's links stay up, so
+     * peers receive FIN and RST. A later start does not count as a reboot.
      * @return the time just before the signals
      */
     public Instant killProcesses(String node) {
@@ -330,9 +324,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Sends SIGKILL to the node's JVM only. Its guests keep running, and its supervisor restarts
-     * the JVM at once.
-     *
+     * Sends SIGKILL to the node's JVM only. The guests keep running, and the JVM is restarted at
+     * once.
      * @return the time just before the signal
      */
     public Instant crashNodeProcess(String node) {
@@ -344,7 +337,10 @@ public final class Lab implements AutoCloseable {
         return faults().crashJvmWithoutRestart(node);
     }
 
-    /** Sends SIGSTOP to all of a node's processes: the JVM, QEMUs and storage daemons. */
+    /**
+     * Sends SIGSTOP to a node's processes, including its JVM, QEMUs and storage daemons. Any tunnel
+     * daemon keeps running.
+     */
     public void pause(String node) {
         faults().pause(node);
     }
@@ -404,8 +400,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Undoes every {@link #injectFault} of the given components. A failed disk keeps its data.
-     *
+     * Undoes every {@link #injectFault} of the given components. A failed disk keeps its flushed
+     * data.
      * @return the faults that were repaired
      */
     public List<ComponentFault> repair(String node, ComponentFault.Component... components) {
@@ -432,9 +428,8 @@ public final class Lab implements AutoCloseable {
     }
 
     /**
-     * Starts a stopped node without waiting until it is ready. This counts as a reboot after a
-     * power cut, but not after a crash.
-     *
+     * Starts a stopped node without waiting until it is ready. If the node was powered off, this
+     * simulates a reboot of its machine. If the node crashed, only the node process restarts.
      * @return false if the node was already running
      */
     public boolean start(String node) {
@@ -487,7 +482,10 @@ public final class Lab implements AutoCloseable {
         return new LabGuests(handle).reserveAddress(LabPlan.requireValidVmName(name));
     }
 
-    /** Waits until the guest responds on port 9, and returns its response. */
+    /**
+     * Waits until the test guest responds on port 9, where it serves its boot ID. Returns the
+     * response.
+     */
     public String awaitGuest(String address, Duration timeout) {
         return new LabGuests(handle).awaitGuest(address, timeout);
     }

@@ -20,8 +20,10 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A minimal client for the HTTP API of the nodes in a {@link Lab}. A response is stale if the
- * responding node may have missed recent changes to the cluster's state.
+ * A minimal client for the HTTP API of the nodes in a {@link Lab}.
+ *
+ * <p>The client prefers up-to-date responses to stale responses. A response is stale if its node
+ * may have missed recent changes to the cluster's state.
  */
 final class LabApi {
     private static final int CONNECT_TIMEOUT_MILLIS = 500;
@@ -36,7 +38,6 @@ final class LabApi {
 
     private LabApi() {}
 
-    /** Returns why a node is not ready, or empty if it is ready. */
     static Optional<String> notReadyReason(URI api) {
         try {
             var response =
@@ -54,8 +55,8 @@ final class LabApi {
     }
 
     /**
-     * Returns whether the cluster version has yet to be upgraded. An unreachable node counts as
-     * pending, but a node that requires authentication does not.
+     * Returns whether the cluster version has yet to be upgraded. Returns true if the node is
+     * unreachable, and false if it requires authentication.
      */
     static boolean isUpgradePending(URI api) {
         try {
@@ -101,7 +102,10 @@ final class LabApi {
                 : Optional.of(jsonBody(exchange));
     }
 
-    /** Sends the request to each node in turn until a node accepts it. */
+    /**
+     * Sends the request to each node in turn until a node gives an up-to-date response. Stops early
+     * if the outcome of an attempt is unknown.
+     */
     static JsonNode post(List<URI> apis, String path, JsonNode body) {
         return jsonBody(requestOrThrow(apis, path, "POST", body.toString()));
     }
@@ -129,10 +133,10 @@ final class LabApi {
     }
 
     /**
-     * Sends a request to each node in turn, and returns the first response that is not stale.
-     * Otherwise returns a stale response, if there is one. However, if the short timeout expired
-     * for any node, returns empty instead, so that the caller retries.
+     * Sends a request to each node in turn, and returns the first up-to-date response.
      *
+     * <p>If there is no such response and a node exceeded the short timeout, returns empty, so that
+     * the caller retries with the long timeout. Otherwise, falls back to a stale response.
      * @param failures collects the error of each failed attempt
      */
     private static Optional<Exchange> tryEachNode(
@@ -162,7 +166,8 @@ final class LabApi {
                 failures.add(api + ": " + e.getMessage());
                 timedOut = e instanceof HttpTimeoutException || timedOut;
                 if (method.equals("POST")) {
-                    // The node may have accepted the request, and POST is not idempotent.
+                    // Do not try another node: this node may have accepted the request, and POST is
+                    // not idempotent.
                     break;
                 }
             }

@@ -48,9 +48,9 @@ public final class LabCommand implements Runnable {
     }
 
     /**
-     * Moves the common lab options in front of the {@code --} separator, where they are still
-     * parsed as options. Users must type that separator before a negative duration such as {@code
-     * -1h}.
+     * Moves {@code --name}, {@code --lab} and {@code --json} in front of the {@code --} separator,
+     * so that they are still parsed as options. Users need the separator to pass a negative
+     * duration such as {@code -1h}.
      */
     public static String[] hoistCommonOptions(String... args) {
         int separatorIndex = List.of(args).indexOf("--");
@@ -76,10 +76,7 @@ public final class LabCommand implements Runnable {
         return reordered.toArray(String[]::new);
     }
 
-    /**
-     * Installs a handler that prints a {@link LabException} without a stack trace. The exit code is
-     * 2 for a usage error and 1 otherwise.
-     */
+    /** Installs a handler that prints a {@link LabException} without a stack trace. */
     public static CommandLine withErrorHandler(CommandLine commandLine) {
         return commandLine.setExecutionExceptionHandler((error, command, _) -> {
             if (!(error instanceof LabException)) {

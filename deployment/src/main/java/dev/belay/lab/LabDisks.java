@@ -10,12 +10,11 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The disks on which the servers of a {@link Lab} store their VMs. Each server has its own {@link
- * CachedDrive}.
+ * The disks on which the servers of a {@link Lab} store their VMs. Each disk is a file system on
+ * its own simulated drive ({@link CachedDrive}).
  *
- * <p>Nodes are started by {@code ip netns exec}, which gives them a copy of the host's mounts. The
- * disks' parent directory is therefore a shared mount, so that a disk that is remounted later also
- * appears on the nodes.
+ * <p>{@code ip netns exec} gives each node its own copy of the host's mounts. The disks' parent
+ * directory is a shared mount, so that later remounts propagate to those copies.
  */
 record LabDisks(Path labDirectory) {
 
@@ -31,8 +30,7 @@ record LabDisks(Path labDirectory) {
     }
 
     /**
-     * Returns the path of the optional image that provides a drive's initial contents.
-     *
+     * Returns the path of the optional image that provides the drive's initial contents.
      * @param server the server's directory
      */
     static Path savedImageIn(Path server) {
@@ -61,10 +59,11 @@ record LabDisks(Path labDirectory) {
     // --- creation and removal ---
 
     /**
-     * Attaches a disk to a server. The disk is blank unless the server has a saved image. After one
-     * failure, all later calls fail for the same reason.
-     *
+     * Attaches a disk to a server. The disk is blank unless the server has a saved image. If a
+     * blank disk cannot be attached, the reason is stored in a marker file, and all later calls
+     * return the same reason.
      * @return the reason for the failure, or empty on success
+     * @throws LabException if an existing disk cannot be attached
      */
     Optional<String> tryAttach(String server) {
         var hadDisk = hasDisk(server);
@@ -162,7 +161,7 @@ record LabDisks(Path labDirectory) {
         Shell.run("fsfreeze", "--freeze", mountPoint(server).toString());
     }
 
-    /** Unblocks writes to a disk. Does nothing if the disk is not frozen. */
+    /** Does nothing if the disk is not frozen. */
     void thaw(String server) {
         thaw(mountPoint(server));
     }
@@ -184,7 +183,7 @@ record LabDisks(Path labDirectory) {
                 // Ignore failures, because running out of space is the goal.
                 Shell.tryRun("", "fallocate", "--length", Long.toString(length), filler.toString());
             }
-            // The fault must persist across a power cut.
+            // Flush the filler, so that the disk is still full after a power cut.
             Shell.run("sync", filler.toString());
             var freeBytes = store.getUsableSpace();
             if (freeBytes > 0) {

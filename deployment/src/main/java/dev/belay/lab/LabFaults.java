@@ -6,8 +6,8 @@ import java.time.Instant;
 import java.util.UUID;
 
 /**
- * Injects power, process, network and clock faults into a lab's nodes. {@link Lab} documents each
- * fault.
+ * Injects power, process, network and clock faults into the nodes of a lab (a test cluster on one
+ * machine). {@link Lab} documents each fault.
  */
 record LabFaults(LabHandle lab) {
     private static final long MIN_FLAP_MILLIS = 100;
@@ -192,8 +192,9 @@ record LabFaults(LabHandle lab) {
             var target = state.node(node);
             if (!lab.isPoweredOn(node)) {
                 if (lab.processes(node).namespaceExists()) {
-                    // The namespace still exists, so the cluster's fence agent cut the power.
-                    // Unlike kill(), the agent does not drop unflushed writes.
+                    // The node was powered off by the cluster's fence agent, which leaves the
+                    // node's namespace behind. That agent does not drop unflushed writes, so drop
+                    // them now.
                     new ComponentFaultInjector(lab).dropUnflushedWrites(node);
                 }
                 var bootedState =

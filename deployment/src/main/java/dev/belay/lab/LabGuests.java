@@ -20,7 +20,8 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /**
- * Creates a lab's VMs, probes their guests over the client network and finds their QEMU processes.
+ * Creates the VMs of a lab (a local test cluster), probes their guests over the client network, and
+ * finds their QEMU processes.
  */
 record LabGuests(LabHandle lab) {
     private static final int PROBE_PORT = 9;
@@ -54,9 +55,10 @@ record LabGuests(LabHandle lab) {
     }
 
     /**
-     * Returns whether a process is QEMU itself. Its launchers also have the QEMU command among
-     * their arguments, and must be excluded: Belay's watchdog ({@code leash}), {@code env} and
-     * wrapper scripts. A launcher's command line is briefly empty during {@code exec}.
+     * Returns whether a process is QEMU itself rather than a launcher, which has QEMU's command
+     * among its arguments. The launchers are Belay's watchdog ({@code leash}), {@code env} and
+     * wrapper scripts.
+     * @param commandLine may be empty, which happens briefly during {@code exec}
      */
     static boolean isQemu(String commandLine) {
         var executable = commandLine.split(" ", 2)[0];
@@ -66,11 +68,11 @@ record LabGuests(LabHandle lab) {
     }
 
     /**
-     * Creates a test VM and, by default, waits until its guest responds.
+     * Creates a test VM and waits until its guest responds. A boot timeout of zero skips the wait.
      *
-     * <p>A VM at level {@code SYSTEM} runs in lockstep: its memory is repeatedly copied to a second
-     * QEMU. Lockstep is enabled only after the guest has booted. A booting guest modifies its own
-     * code, and under emulation the second QEMU would keep running translations of the old code.
+     * <p>Lockstep (level {@code SYSTEM}) is enabled only after that wait, because an emulated guest
+     * cannot boot reliably in lockstep. A booting guest modifies its own code, but the secondary
+     * QEMU would keep running its cached translations of the old code.
      */
     Guest createVm(TestVm vm) {
         return vm.level().equals("SYSTEM") && !vm.bootTimeout().isZero()

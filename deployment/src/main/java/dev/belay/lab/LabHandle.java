@@ -6,13 +6,15 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Identifies a {@link Lab}, and gives access to its state, files and processes. */
+/**
+ * Identifies a {@link Lab} (a test cluster on this machine), and gives access to its state, files
+ * and processes.
+ */
 record LabHandle(LabStore store, String name, LabOptions.ProgressListener progress) {
     LabState state() {
         return store.read(name).orElseThrow(() -> store.notFoundError(name));
     }
 
-    /** Returns the names of all nodes, servers first. */
     List<String> nodes() {
         return state().nodes().stream().map(LabState.Node::name).toList();
     }
@@ -67,6 +69,7 @@ record LabHandle(LabStore store, String name, LabOptions.ProgressListener progre
                 : Optional.empty();
     }
 
+    /** The supervisor is the process that starts and restarts the node's JVM. */
     boolean isSupervisorRunning(String node) {
         var pid = files(node).supervisorPid();
         return pid.isPresent() && processes(node).contains(pid.getAsLong());

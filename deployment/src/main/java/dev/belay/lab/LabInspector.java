@@ -13,7 +13,10 @@ import java.util.OptionalLong;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
 
-/** Determines the status of the nodes in a {@link Lab}, and waits for them to become ready. */
+/**
+ * Determines the status of the nodes in a {@link Lab}, and waits for them to become ready. Each
+ * node has a supervisor process that restarts its JVM.
+ */
 record LabInspector(LabHandle lab) {
     private static final int LOG_TAIL_LINES = 15;
     private static final int CRASH_LOOP_THRESHOLD = 3;
@@ -140,8 +143,10 @@ record LabInspector(LabHandle lab) {
 
     /**
      * Waits until a new cluster has upgraded itself to the latest cluster version, which takes a
-     * few seconds. Features such as accounts and backups require that version. A VM that is created
-     * before the upgrade gets no display and delays the upgrade by ten minutes.
+     * few seconds. Features such as accounts and backups require that version.
+     *
+     * <p>Call this before creating a VM. A VM created before the upgrade would have no display, and
+     * would delay the upgrade by ten minutes.
      */
     void awaitLatestClusterVersion(Duration timeout) {
         var startedAt = TimeMark.now();
@@ -159,8 +164,8 @@ record LabInspector(LabHandle lab) {
     }
 
     /**
-     * Waits until the first of these nodes is ready or the next full check is due. Polling all
-     * nodes constantly would slow down their startup.
+     * Waits until the next full check is due, or until the first node in the list is ready. Only
+     * that node is polled, because constant polling of all nodes would slow down their startup.
      */
     private static void awaitNextCheck(List<LabStatus.Node> unreadyNodes) {
         var api = unreadyNodes.getFirst().api();

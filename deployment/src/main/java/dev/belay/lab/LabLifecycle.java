@@ -12,7 +12,8 @@ import java.util.Optional;
 import java.util.UUID;
 
 /**
- * Starts and removes a {@link Lab}. Starting a lab also removes any abandoned labs on this machine.
+ * Starts and removes a {@link Lab}, a test cluster on this machine. Starting a lab also removes any
+ * abandoned labs.
  */
 final class LabLifecycle {
     private final LabHandle lab;
@@ -236,8 +237,8 @@ final class LabLifecycle {
     }
 
     /**
-     * Returns whether the lab is a leftover: its startup or removal was interrupted, it is bound to
-     * a process that has exited, or the host has rebooted.
+     * A lab is abandoned in three cases: its startup or removal was interrupted, it was meant to
+     * end with a process that has now exited, or a host reboot has removed its namespaces.
      */
     private static boolean isAbandoned(LabState state) {
         return switch (state.phase()) {
@@ -290,7 +291,10 @@ final class LabLifecycle {
                 UUID.randomUUID().toString());
     }
 
-    /** Divides three quarters of the host's available memory among the servers. */
+    /**
+     * Divides three quarters of the host's available memory among the servers, but gives each
+     * server at least 512 MiB.
+     */
     private static int memoryPerServerMib(int serverCount) {
         try (var lines = Files.lines(Path.of("/proc/meminfo"))) {
             var availableKib =

@@ -14,8 +14,8 @@ final class LabLogs {
     private static final DateTimeFormatter TIME_FORMAT = DateTimeFormatter.ofPattern("HHmmss");
 
     /**
-     * Avoids the nodes' data and disk directories, because a test may have frozen those file
-     * systems.
+     * The script skips the nodes' data and disk directories, because a test may have frozen those
+     * file systems.
      */
     private static final String COPY_SCRIPT =
             """
@@ -25,7 +25,10 @@ final class LabLogs {
 
     private LabLogs() {}
 
-    /** Returns the directory of the saved logs, or empty if {@code BELAY_LAB_LOGS} is not set. */
+    /**
+     * Saves the logs under {@code BELAY_LAB_LOGS} and returns their directory. Does nothing if that
+     * variable is not set.
+     */
     static Optional<Path> save(LabHandle lab, String label) {
         var directory = System.getenv(DIRECTORY_VARIABLE);
         if (directory == null || directory.isBlank()) {
@@ -36,8 +39,8 @@ final class LabLogs {
         try {
             Shell.run("sh", "-c", COPY_SCRIPT, lab.directory().toString(), target.toString());
         } catch (LabException e) {
-            // The copy fails if a running node deletes a file. That failure must not prevent the
-            // lab's removal.
+            // The copy fails if a running node deletes a file meanwhile. Continue anyway, so that
+            // the lab is still removed.
             lab.progress().report("some logs could not be saved: " + e.getMessage());
         }
         return Optional.of(target);

@@ -13,8 +13,8 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Adds nodes to a lab's cluster and removes them, using the same commands as an operator. A removed
- * node's files stay in the lab's directory, and its name is not reused.
+ * Adds and removes the nodes of a lab (a test cluster on one machine), using the same commands as
+ * an operator. A removed node's files stay in the lab's directory, and its name is not reused.
  */
 record LabMembership(LabHandle lab) {
     private static final Duration READY_TIMEOUT = Duration.ofSeconds(120);
@@ -22,7 +22,7 @@ record LabMembership(LabHandle lab) {
     /** Includes the time to migrate the server's VMs. */
     private static final Duration LEAVE_TIMEOUT = Duration.ofMinutes(3);
 
-    /** A join can fail briefly, for example during a leader election. */
+    /** A join can fail for a temporary reason, such as a leader election. */
     private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(30);
 
     private static final long POLL_MILLIS = 500;
@@ -33,7 +33,7 @@ record LabMembership(LabHandle lab) {
                 firstNode, List.of("init", encrypted ? "--encrypted" : "--unencrypted"), List.of());
     }
 
-    /** Adds a server, and returns its name once it is ready. */
+    /** Adds a server, waits until it is ready, and returns its name. */
     String join() {
         var number =
                 IntStream.iterate(1, i -> i + 1)
@@ -45,7 +45,6 @@ record LabMembership(LabHandle lab) {
         return name;
     }
 
-    /** Adds a node, and waits until it is ready. */
     void join(PlannedNode planned) {
         join(planned.name(), planned.role());
     }

@@ -18,8 +18,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The virtual links, switches and namespaces of a {@link Lab}. Each node has an uplink to the
- * client network (upper row) and a link to the cluster network (lower row).
+ * The virtual links, switches and namespaces of a {@link Lab} (a test cluster). Each node has an
+ * uplink to the client network (upper row) and a link to the cluster network (lower row). N is the
+ * lab's number.
  *
  * <pre>
  *   this machine            node's namespace          switch's namespace
@@ -27,15 +28,19 @@ import java.util.stream.Stream;
  *                           cl0 (10.90.N.x) ========== c-NODE in "cluster"
  * </pre>
  *
- * <p>Cluster network faults are entries in four nftables sets of switch ports: blocked sources,
- * blocked destinations, blocked pairs and lossy ports. The links stay up, so nodes get no
- * notification. A blackholed uplink has its own nftables table on the host.
+ * <p>Faults on the cluster network are entries in nftables sets of switch ports. The links stay up,
+ * so nodes get no notification. A blackholed uplink has its own nftables table on the host.
+ *
  */
 final class LabNetwork {
     private static final String ALIAS_PREFIX = "belay-lab ";
 
     private static final int LOSS_PERCENT = 5;
 
+    /**
+     * The sets hold blocked sources ("from"), blocked destinations ("to"), blocked pairs of ports
+     * ("between") and lossy ports ("bad").
+     */
     private static final String SWITCH_RULES =
             """
             table bridge belay {
@@ -182,8 +187,8 @@ final class LabNetwork {
     }
 
     /**
-     * Removes a node's links and namespace. The links are deleted explicitly, because sockets of
-     * killed processes can keep a deleted namespace alive for a while.
+     * Removes a node's links and namespace. Deleting only the namespace is not enough, because
+     * sockets of killed processes can keep the namespace and its links alive for a while.
      */
     void detachNode(LabState.Node node) {
         Shell.tryRun("", "ip", "link", "del", uplinkName(node));
@@ -247,9 +252,9 @@ final class LabNetwork {
     }
 
     /**
-     * Drops a node's traffic in both directions for a limited time, replacing any earlier cut. The
-     * nftables entries expire by themselves, because a separate removal command could run seconds
-     * late on a busy machine.
+     * Drops a node's traffic in both directions for a limited time. This replaces any earlier cut
+     * of the node, except a {@link #cutBetween}. The nftables entries expire by themselves, because
+     * a separate removal command could run seconds late on a busy machine.
      */
     void cutFor(LabState.Node node, Duration duration) {
         runNft(
@@ -324,10 +329,7 @@ final class LabNetwork {
                 "root");
     }
 
-    /**
-     * Removes all faults from a node's cluster link. Each entry is added first, because deleting a
-     * missing entry fails.
-     */
+    /** Removes all faults from a node's cluster link. */
     void heal(LabState.Node node) {
         var portCommands = Stream.of("from", "to", "bad").map(set -> removeCommand(set, node));
         var pairCommands =
@@ -343,6 +345,7 @@ final class LabNetwork {
         removeRateLimit(node);
     }
 
+    /** Adds the entry before deleting it, because deleting a missing entry fails. */
     private static String removeCommand(String set, LabState.Node node) {
         return portCommand("add", set, node) + portCommand("delete", set, node);
     }
@@ -490,7 +493,8 @@ final class LabNetwork {
         // another node's namespace.
         namespaces.forEach(namespace -> new NodeProcesses(namespace).killAll(() -> {}));
         // Delete links explicitly, because sockets of killed processes can keep a deleted namespace
-        // alive. Delete the bridge last, so that a later `up` detects an incomplete removal.
+        // and its links alive. Delete the bridge last: a leftover bridge shows the next `belay lab
+        // up` that the removal was incomplete.
         var bridges =
                 labBridges().stream()
                         .filter(labBridge -> labBridge.lab.equals(lab))
@@ -508,8 +512,8 @@ final class LabNetwork {
     }
 
     /**
-     * Removes the nftables tables of all blackholed uplinks. The tables are found by name, because
-     * a powered-off node has no link.
+     * Removes the nftables tables of all blackholed uplinks. This method searches the table names
+     * rather than the links, because a powered-off node has no link but may still have a table.
      */
     private static void removeBlackholes(String bridge) {
         for (var table :

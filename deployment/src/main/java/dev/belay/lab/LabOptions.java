@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Immutable options for {@link Lab#up(LabOptions)}. Each {@code with…} method returns a copy. */
+/**
+ * Immutable options for starting a {@link Lab}, which is a test cluster on this machine. Each
+ * {@code with…} method returns a copy.
+ */
 public final class LabOptions {
     @FunctionalInterface
     public interface ProgressListener {
@@ -41,24 +44,24 @@ public final class LabOptions {
     }
 
     /**
-     * Returns the default options for a lab of servers, which run VMs, and witnesses, which only
-     * vote. By default, the lab reports no progress and outlives this process.
+     * Returns the default options, with which the lab reports no progress and outlives this
+     * process.
      */
     public static LabOptions of(String name, int serverCount, int witnessCount) {
         return new LabOptions(name, serverCount, witnessCount);
     }
 
     /**
-     * Sets the parent directory of the lab's files. Keep it short, because Unix socket paths start
-     * with it.
+     * Sets the parent directory of the lab's files. Keep the path short, because the files include
+     * Unix sockets, whose paths have a length limit.
      */
     public LabOptions withHome(Path directory) {
         return with(copy -> copy.home = directory);
     }
 
     /**
-     * Binds the lab to this process. If the process exits without removing the lab, the lab is
-     * removed the next time any lab starts.
+     * Binds the lab to this process. If the process exits and leaves the lab behind, starting any
+     * other lab cleans it up.
      */
     public LabOptions boundToThisProcess() {
         return with(copy -> copy.boundToProcess = true);
@@ -74,7 +77,10 @@ public final class LabOptions {
         return with(copy -> copy.keepsFailedLab = enabled);
     }
 
-    /** Sets the total time allowed for all nodes to become ready. */
+    /**
+     * Sets how long to wait for the initial nodes to become ready. The wait for the latest cluster
+     * version may take as long again.
+     */
     public LabOptions withStartupTimeout(Duration startupTimeout) {
         return with(copy -> copy.startupTimeout = startupTimeout);
     }
@@ -113,7 +119,10 @@ public final class LabOptions {
         return with(copy -> copy.fenceBehavior = behavior);
     }
 
-    /** Lets {@link Lab#shiftClock} shift the nodes' wall clocks; needs gcc. */
+    /**
+     * Lets {@link Lab#shiftClock} shift the nodes' wall clocks. This requires gcc, unless the
+     * prebuilt clock library is installed.
+     */
     public LabOptions withFakeClock(boolean enabled) {
         return with(copy -> copy.hasFakeClock = enabled);
     }
@@ -134,8 +143,8 @@ public final class LabOptions {
     /**
      * Starts from a copy of an earlier lab's directory, as if after a power cut. Both labs must
      * have the same number of nodes. Nodes keep their data and cluster addresses. Guests keep their
-     * addresses too, so they are reachable only if the new lab gets the same subnet as the earlier
-     * lab.
+     * addresses in the earlier lab's subnet. They are unreachable if the new lab gets a different
+     * subnet.
      */
     public LabOptions withRestoreFrom(Path directory) {
         return with(copy -> copy.restoreFrom = Optional.of(directory));

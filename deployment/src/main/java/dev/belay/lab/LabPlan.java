@@ -33,9 +33,7 @@ final class LabPlan {
     private LabPlan() {}
 
     enum Role {
-        /** Runs VMs. */
         SERVER,
-        /** Votes, but runs no VMs. */
         WITNESS;
 
         String label() {
@@ -50,7 +48,9 @@ final class LabPlan {
      */
     record PlannedNode(String name, Role role, boolean voter, int index) {}
 
-    /** Returns the name, or throws if it is unsuitable for files, namespaces or hosts. */
+    /**
+     * Returns the name, or throws if it cannot be used in the names of files, namespaces and hosts.
+     */
     static String requireValidLabName(String name) {
         if (!LAB_NAME.matcher(name).matches() || name.endsWith("-")) {
             throw new LabUsageException(
@@ -72,8 +72,9 @@ final class LabPlan {
     }
 
     /**
-     * Returns the servers, then the witnesses. With up to three nodes, all vote; larger labs have
-     * three or five voters. Witnesses are preferred as voters, because they fail least often.
+     * Returns the servers, then the witnesses. In a lab of up to three nodes, every node votes. A
+     * larger lab has three or five voters. Witnesses are preferred as voters, because they fail
+     * least often.
      */
     static List<PlannedNode> nodes(int serverCount, int witnessCount) {
         if (serverCount < 1 || serverCount > SERVER_NAMES.size()) {

@@ -14,10 +14,9 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * The persistent state of a {@link Lab}, stored in {@code lab.json}. It excludes processes and
- * network faults, which are read from the kernel, and each node's power state, which has its own
- * file.
- *
+ * The persistent state of a {@link Lab}, a test cluster on one machine. The state is stored in
+ * {@code lab.json}. It excludes processes and network faults, which are read from the kernel. It
+ * also excludes each node's power state, which has its own file.
  * @param number selects the lab's subnets
  * @param boundToOwner whether the lab may be removed once its owner has exited
  * @param ownerPid the process that started the lab
@@ -58,8 +57,6 @@ record LabState(
 
     /**
      * A node of the lab.
-     *
-     * @param bootCount how many times it was powered on
      * @param bootId the ID of its current or last boot
      */
     @JsonIgnoreProperties(ignoreUnknown = true)

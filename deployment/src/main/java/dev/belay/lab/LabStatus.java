@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
 
-/** A snapshot of the status of the nodes in a {@link Lab}. */
+/** The current status of a {@link Lab}, a test cluster on one machine. */
 public record LabStatus(String name, Path directory, List<Node> nodes) {
     public boolean isReady() {
         return nodes.stream().allMatch(node -> node.state == State.READY);
@@ -16,7 +16,7 @@ public record LabStatus(String name, Path directory, List<Node> nodes) {
         READY("ready"),
         /** The node's JVM is running, but its readiness check fails or times out. */
         NOT_READY("not-ready"),
-        /** The node's JVM has exited, and its supervisor is about to restart it. */
+        /** The node's JVM has exited and is about to be restarted. */
         RESTARTING("restarting"),
         /** All processes of the node are suspended by SIGSTOP. */
         PAUSED("paused"),

@@ -5,7 +5,7 @@ import static java.util.stream.Collectors.joining;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Stream;
 
-/** Formats a lab's status as JSON or as a table. */
+/** Formats the status of a lab (a test cluster on one machine) as JSON or as a table. */
 final class LabStatusFormatter {
     private LabStatusFormatter() {}
 

@@ -18,15 +18,15 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.UnaryOperator;
 
 /**
- * Stores the files of each {@link Lab} on this machine: {@code <home>/<lab>/lab.json} and a
- * directory per node.
+ * Stores the files of each {@link Lab} (a test cluster on this machine): {@code
+ * <home>/<lab>/lab.json} and a directory per node.
  */
 final class LabStore {
     static final ObjectMapper JSON =
             Mappers.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
 
     /**
-     * Unix sockets are created under the home directory, and their paths are limited to 108
+     * Leaves room for the Unix sockets under {@code home}, whose paths are limited to 108
      * characters.
      */
     private static final int MAX_HOME_LENGTH = 50;
@@ -69,8 +69,8 @@ final class LabStore {
     }
 
     /**
-     * Guards reads and updates of this machine's labs. It must be held only briefly, because all
-     * labs share it.
+     * Serializes changes to this machine's labs. Hold this lock only briefly, because all labs
+     * share it.
      */
     interface Lock extends AutoCloseable {
         @Override

@@ -64,7 +64,6 @@ final class LabVmCommand implements Callable<Integer> {
                     "How long to wait for the guest, and then for lockstep (default: ${DEFAULT-VALUE}).")
     private int timeoutSeconds;
 
-    /** Returns whether the VM will run on two servers at once. */
     private boolean isLockstep() {
         return level.equalsIgnoreCase("system");
     }

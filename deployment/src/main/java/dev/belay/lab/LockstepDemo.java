@@ -18,6 +18,10 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
     private static final int RECORDS_PER_BATCH = 10;
     private static final long POLL_MILLIS = 50;
 
+    /**
+     * Cuts the power three times. The first cut hits the primary. The second hits the same server,
+     * which has become the secondary. The third hits the new primary.
+     */
     void run() {
         output.accept("");
         output.accept(
@@ -93,10 +97,7 @@ record LockstepDemo(Lab lab, Consumer<String> output) {
         return !vmField("primary").equals(server) && !vmField("state").equals("Lockstep");
     }
 
-    /**
-     * Throws if the client saw an error. Replies are numbered, so lost and duplicate replies count
-     * as errors.
-     */
+    /** Throws if the client saw an error, including a lost or duplicate reply. */
     private static SteadyClient.Stats requireErrorFree(SteadyClient.Stats stats) {
         if (!stats.isErrorFree()) {
             throw new LabException(

@@ -4,7 +4,10 @@ import static java.util.stream.Collectors.joining;
 
 import java.nio.file.Path;
 
-/** Generates the {@code belay.conf} of a node in a {@link Lab}. */
+/**
+ * Generates the {@code belay.conf} of a node in a {@link Lab} (a test cluster). The file lists all
+ * nodes, unless the lab forms its cluster with {@code belay join}.
+ */
 record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
 
     String render() {
@@ -77,8 +80,8 @@ record NodeConfig(LabState lab, LabState.Node self, NodeFiles files) {
     }
 
     /**
-     * Returns the directory in which nodes cache the result of their QEMU self-test. The directory
-     * is outside the lab, so that later labs reuse the result.
+     * Returns the directory in which nodes cache the results ("proofs") of their lockstep
+     * self-test. The directory is outside the lab, so that later labs reuse the results.
      */
     private static String selfTestDirectory() {
         var cache = System.getenv("BELAY_CACHE");

@@ -94,8 +94,8 @@ record NodeFiles(Path directory) {
     }
 
     /**
-     * Sorts the jars like the {@code belay} launcher script, because the AOT cache is valid for
-     * only one class path order.
+     * Sorts the jars in the same order as the {@code belay} launcher script does, because the AOT
+     * cache is valid for only one class path order.
      */
     private static String classPath(Path jarDirectory) {
         try (var files = Files.list(jarDirectory)) {
@@ -212,7 +212,6 @@ record NodeFiles(Path directory) {
         return directory.resolve("off");
     }
 
-    /** Returns whether the node is powered off. */
     boolean isPoweredOff() {
         return Files.exists(poweredOffMarker());
     }
@@ -246,8 +245,8 @@ record NodeFiles(Path directory) {
     }
 
     /**
-     * Returns the path of the fake clock library. The Belay package includes it, because the user's
-     * machine may have no compiler.
+     * The Belay package includes a prebuilt clock library, because the user's machine may have no
+     * compiler.
      */
     private static Path prebuiltClockLibrary() {
         return configuredJarDirectory().toAbsolutePath().normalize().resolveSibling(CLOCK_LIBRARY);
@@ -379,7 +378,10 @@ record NodeFiles(Path directory) {
         }
     }
 
-    /** Captures the nodes' environment, so that nodes started later get the same variables. */
+    /**
+     * Returns the environment variables for a lab's nodes. The lab stores them, so that a node that
+     * is started later gets the same variables.
+     */
     static Map<String, String> environment(Map<String, String> overrides) {
         var variables = new TreeMap<>(belayEnvironment());
         // Set the same locale as the launcher script. In the C locale, Java treats file names as

@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Finds and signals all processes in the network namespace of a {@link Lab} node. They include
+ * Finds and signals all processes in the network namespace of a {@link Lab} node. These include the
  * QEMU, watchdog and storage processes, which outlive the node's JVM.
  */
 record NodeProcesses(String namespace) {
@@ -49,7 +49,6 @@ record NodeProcesses(String namespace) {
         return Files.exists(NETNS_DIRECTORY.resolve(namespace));
     }
 
-    /** Returns the names of this machine's network namespaces. */
     static List<String> namespaces() {
         if (!Files.isDirectory(NETNS_DIRECTORY)) {
             return List.of();
@@ -120,8 +119,8 @@ record NodeProcesses(String namespace) {
     }
 
     /**
-     * Excludes the tunnel daemon because it replaces a kernel module, which process faults would
-     * not affect.
+     * The tunnel daemon replaces a kernel module. A fault that hits a node's processes would not
+     * affect that module, so it must not affect the daemon either.
      */
     private List<ProcessInfo> allExceptTunnelDaemon() {
         return listProcesses().stream().filter(process -> !process.isTunnelDaemon()).toList();

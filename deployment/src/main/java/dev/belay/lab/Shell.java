@@ -31,7 +31,6 @@ final class Shell {
         return runWithInput("", args);
     }
 
-    /** Like {@link #run}, with {@code input} on the command's standard input. */
     static String runWithInput(String input, String... args) {
         var result = tryRun(input, args);
         if (!result.isOk()) {
@@ -48,7 +47,7 @@ final class Shell {
         return result.out;
     }
 
-    /** Runs a command that may fail. */
+    /** Runs a command and returns its result, even if the exit code is not zero. */
     static Result tryRun(String input, String... args) {
         try {
             var out = new ByteArrayOutputStream();

@@ -28,7 +28,6 @@ public final class SteadyClient implements AutoCloseable {
     private long wrongReplyCount;
     private long longestWaitNanos;
 
-    /** The send time of the pending request, if any. */
     private OptionalLong sentAtNanos = OptionalLong.empty();
 
     private Optional<String> failure = Optional.empty();

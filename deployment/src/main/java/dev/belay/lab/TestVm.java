@@ -10,11 +10,10 @@ import java.util.Locale;
 /**
  * A VM that runs the small test guest, which responds on port 9 once booted and echoes lines on
  * port 7.
- *
  * @param level the protection level: {@code RESTART}, {@code COMPONENT} or {@code SYSTEM}
  * @param bootsGuest if false, QEMU starts without a guest and uses almost no resources
  * @param bootTimeout how long to wait for the guest to respond; zero skips the wait
- * @param fastPath the value of the disk's {@code fastPath} option
+ * @param fastPath whether QEMU opens the disk directly, bypassing the storage daemon
  */
 public record TestVm(
         String name,
@@ -61,7 +60,6 @@ public record TestVm(
         return new TestVm(name, level, memoryMib, newDisk, bootsGuest, bootTimeout, fastPath);
     }
 
-    /** Returns a copy that boots nothing, for tests that only need a running QEMU. */
     public TestVm withoutGuest() {
         return new TestVm(name, level, memoryMib, disk, false, Duration.ZERO, fastPath);
     }
@@ -132,7 +130,6 @@ public record TestVm(
                         + LabPlan.gateway(lab.number()));
     }
 
-    /** Creates and preallocates the shared disk's file, unless the file exists. */
     void createSharedDiskIfNeeded(Path sharedDirectory) {
         if (disk != Disk.SHARED || Files.exists(sharedDiskFile(sharedDirectory))) {
             return;

@@ -190,7 +190,8 @@ class ComponentFaultTest extends FakeNodeLabFixture {
     }
 
     /**
-     * The rollback is needed because callers repair only faults that were injected successfully.
+     * A failed injection must undo its own changes, because callers repair only faults that were
+     * injected successfully.
      */
     @Test
     void failedInjectionIsRolledBack() throws IOException {
@@ -250,7 +251,7 @@ class ComponentFaultTest extends FakeNodeLabFixture {
                     .isInstanceOf(LabException.class)
                     .hasMessageContainingAll("alpha has no dedicated VM disk", "`mount");
             // Remove the lab before killing its owner process. Otherwise a parallel test could
-            // remove it concurrently as abandoned.
+            // consider the lab abandoned and remove it at the same time.
             lab.down();
         } finally {
             process.destroyForcibly().waitFor();
@@ -291,11 +292,15 @@ class ComponentFaultTest extends FakeNodeLabFixture {
             lab.repair("alpha", Component.UPLINK);
 
             lab.awaitReady("alpha", TIMEOUT);
-            // The kernel retries a failed ARP lookup only once a second.
+            // Poll, because the kernel retries a failed ARP lookup only once a second.
             awaitCondition(() -> canConnect(lab, "alpha", "bravo"));
         }
     }
 
+    /**
+     * Also checks that the repaired fault leaves no nftables table behind. The names of such tables
+     * contain "blyc".
+     */
     @ParameterizedTest
     @EnumSource(names = {"UPLINK_CARRIER", "UPLINK_SILENT"})
     void uplinkFaultPersistsAcrossPowerCut(ComponentFault fault) {

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.BeforeEach;
 abstract class FakeNodeLabFixture {
     static final Duration TIMEOUT = Duration.ofMinutes(2);
 
+    /** The directory that holds the labs. {@link #createHome} replaces the initial placeholder. */
     Path home = Path.of("/nowhere");
 
     @BeforeEach
@@ -80,7 +81,7 @@ abstract class FakeNodeLabFixture {
                 .toList();
     }
 
-    /** Polls, because a health check can time out on a busy machine. */
+    /** Waits instead of asserting once, because a health check can time out on a busy machine. */
     static void awaitAllReady(Lab lab) {
         awaitCondition(() -> lab.status().isReady());
     }

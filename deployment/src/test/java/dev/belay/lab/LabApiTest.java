@@ -90,7 +90,8 @@ class LabApiTest {
     }
 
     /**
-     * Reuse is unsafe, because a pooled connection breaks silently when the server is power-cycled.
+     * A pooled connection breaks silently when the server is power-cycled. A POST must use a new
+     * connection, because a failed POST is not retried.
      */
     @Test
     void postDoesNotReuseEarlierConnection() throws IOException {

@@ -9,6 +9,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import picocli.CommandLine;
 
+/** Tests the argument handling of {@code belay lab}, which runs a test cluster on one machine. */
 class LabCommandTest {
     private final StringWriter err = new StringWriter();
 
@@ -19,7 +20,7 @@ class LabCommandTest {
     }
 
     /**
-     * The nodes reject a two-node cluster too, but by then the lab would already have been created.
+     * The nodes themselves also reject a two-node cluster, but only after the lab has been created.
      */
     @ParameterizedTest
     @CsvSource({"2, 0", "1, 1"})
@@ -52,8 +53,8 @@ class LabCommandTest {
     }
 
     /**
-     * Arguments after {@code --} are normally positional. Treating them as options is safe here,
-     * because node names never start with dashes.
+     * Options are recognized even after {@code --}. They cannot be confused with node names, which
+     * never start with a dash.
      */
     @ParameterizedTest
     @CsvSource({

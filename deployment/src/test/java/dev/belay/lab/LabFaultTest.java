@@ -20,8 +20,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the faults that a {@link Lab} can inject. The lab has two servers, alpha and bravo, and a
- * voting-only node named witness. These tests require root.
+ * Tests the faults that a {@link Lab} can inject. A power cut kills all processes of a node,
+ * whereas a crash affects only its JVM. The lab has two servers, alpha and bravo, and a witness.
+ * These tests require root.
  */
 @Tag("tools")
 class LabFaultTest extends FakeNodeLabFixture {
@@ -73,7 +74,6 @@ class LabFaultTest extends FakeNodeLabFixture {
             assertThat(lab.dataDirectory("alpha").resolve("journal")).hasContent("kept");
             assertThat(runtimeFile).doesNotExist();
             assertThat(lab.status().nodes().getFirst().bootCount()).isEqualTo(2);
-            // The node receives traffic again.
             sendDatagram(lab, "bravo", "alpha", "welcome");
             awaitCondition(() -> hasReceived(lab, "alpha", "welcome"));
         }
@@ -321,7 +321,6 @@ class LabFaultTest extends FakeNodeLabFixture {
         }
     }
 
-    // --- helpers ---
 
     private static JsonNode alphaClocks(Lab lab) {
         return LabApi.get(List.of(lab.apiUri("alpha")), "/clock").orElseThrow();
@@ -370,6 +369,9 @@ class LabFaultTest extends FakeNodeLabFixture {
         return Objects.requireNonNull(new LabNetwork(state).linkStates().get("alpha"));
     }
 
+    /**
+     * Counts the TCP FIN and RST packets that cross the lab's switch, in a chain named "farewells".
+     */
     private static void installFinRstCounter(Lab lab) {
         Shell.runWithInput(
                 """
@@ -405,7 +407,6 @@ class LabFaultTest extends FakeNodeLabFixture {
         return Long.parseLong(listing.replaceAll("(?s).*counter packets (\\d+).*", "$1"));
     }
 
-    /** Sends a UDP datagram. */
     private static void sendDatagram(Lab lab, String from, String to, String text) {
         Shell.run(
                 "ip",

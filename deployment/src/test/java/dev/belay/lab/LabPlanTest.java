@@ -9,6 +9,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
+/**
+ * Tests the names, addresses and voters that are chosen for a lab, a test cluster on one machine.
+ */
 class LabPlanTest {
     @Test
     void allNodesVoteInThreeNodeLab() {

@@ -78,6 +78,10 @@ class LabTest extends FakeNodeLabFixture {
         }
     }
 
+    /**
+     * A lab's owner is the process that started it. This test kills the owners of a running lab
+     * (suffix "-o") and of a half-started lab (suffix "-h").
+     */
     @Test
     void startupRemovesLabsWhoseOwnerWasKilled() throws Exception {
         var initialKernelObjects = kernelObjects();
@@ -87,8 +91,8 @@ class LabTest extends FakeNodeLabFixture {
         awaitCondition(() -> NodeProcesses.namespaces().contains("belay-" + LAB_NAME + "-h-bravo"));
         assertThat(Lab.list(home)).containsExactly(LAB_NAME + "-h", LAB_NAME + "-o");
 
-        // The labs are listed before their owners are killed, because afterward a parallel test
-        // could remove them.
+        // Kill the owners only after listing the labs. Once a lab has no owner, a parallel test may
+        // remove it.
         startingLabOwner.destroyForcibly().waitFor();
         runningLabOwner.destroyForcibly().waitFor();
 
@@ -122,8 +126,11 @@ class LabTest extends FakeNodeLabFixture {
         assertThat(kernelObjects()).isEqualTo(initialKernelObjects);
     }
 
-    // --- helpers ---
 
+    /**
+     * Starts a JVM that creates a lab and becomes its owner. The lab is abandoned if that JVM is
+     * killed.
+     */
     private Process startLabOwnerProcess(String name) throws IOException {
         var command = new ArrayList<>(javaCommand("dev.belay.lab.BoundLab"));
         command.addAll(List.of(home.toString(), name));

@@ -19,8 +19,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests {@link EsxiDeltaReader}. This test is not in the reader's module, because it needs {@link
- * EsxiSnapshot} from the benchmarks to write its input.
+ * Tests {@link EsxiDeltaReader} with each delta file format. The test lives outside the reader's
+ * module, because it needs the benchmarks' {@link EsxiSnapshot} to write the files.
  */
 class EsxiDeltaReaderTest {
     private static final int DISK_BYTES = 3 << 20;

@@ -19,7 +19,11 @@ import java.util.stream.Stream;
 
 /**
  * Describes the serialized form of all registered types as lines of text. The text refers to
- * Belay's types by class ID or manifest, so renaming a Java class does not change it.
+ * Belay's types by Kryo class ID or Pekko serialization manifest, so renaming a Java class does not
+ * change the text.
+ *
+ * <p>The word "growing" marks a record that can gain components in later versions. The manifest
+ * suffix "/2" marks a message that also has legacy formats.
  */
 public final class KryoNames implements KryoTypes.Registry {
     private final Map<Class<?>, String> labels = new HashMap<>();

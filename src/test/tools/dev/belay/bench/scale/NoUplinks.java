@@ -8,10 +8,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/**
- * A stub for simulated servers, which have no network bridges and therefore no uplinks (the NICs of
- * those bridges).
- */
+/** A stub for simulated servers, which have no network bridges and therefore no uplinks. */
 final class NoUplinks implements Uplinks {
     @Override
     public Set<String> bridges() {

@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Runs a {@link SimulatedNode} as a child process. This class requests statistics on the child's
- * standard input, and reads the replies from its standard output.
+ * Runs a {@link SimulatedNode} as a child process. This class writes requests for statistics to the
+ * child's standard input, and reads the replies from the child's standard output.
  */
 public final class NodeProcess {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -106,8 +106,8 @@ public final class NodeProcess {
     }
 
     /**
-     * Returns the names of the VMs whose entity (the actor that manages a VM) runs on this node.
-     * The set is empty if the node is starting or has exited.
+     * Returns the names of the VMs whose supervisor actor (coordinator) runs on this node. The set
+     * is empty if the node is starting or has exited.
      */
     public Set<String> supervisedVms() {
         return process.isAlive()
@@ -150,7 +150,6 @@ public final class NodeProcess {
         return process.info().totalCpuDuration().orElseThrow();
     }
 
-    /** Runs the action if the process exits without a call to {@link #kill}. */
     void onUnexpectedExit(Runnable action) {
         process.onExit()
                 .thenRun(() -> {

@@ -10,7 +10,7 @@ import java.util.stream.IntStream;
 /**
  * Measures resource usage and response times for a given number of VMs. The simulated cluster has
  * two servers and a witness. The witness runs no VMs, but normally hosts their entities (the actors
- * that manage them).
+ * that supervise them).
  */
 public final class ScaleMeasurement {
     private static final int MAX_RUNNING_VMS = 200;
@@ -111,6 +111,7 @@ public final class ScaleMeasurement {
                 failover.placementTime());
     }
 
+    /** Returns the CPU usage of the two servers, followed by that of the witness. */
     private List<Double> measureIdleCpuPercent() {
         var nodes = cluster.nodeNames().stream().map(cluster::node).toList();
         var initialCpuTimes = nodes.stream().map(NodeProcess::cpuTime).toList();
@@ -138,8 +139,9 @@ public final class ScaleMeasurement {
     }
 
     /**
-     * Kills a server and derives the placement time from event timestamps, which all come from this
-     * host's clock.
+     * Kills a server, and measures the time from its fencing until the last of its VMs may start
+     * elsewhere (the event "RightGranted"). The event timestamps are comparable, because they all
+     * come from this host's clock.
      */
     private Failover measureFailover(String server) {
         var unplacedVms = vms.vmNamesOn(server);

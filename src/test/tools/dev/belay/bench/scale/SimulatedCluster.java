@@ -24,9 +24,9 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Runs a cluster of two servers and a witness (a node that only votes), in which the VMs are
- * simulated. Each node is a separate process with its own loopback address. The cluster needs
- * neither QEMU nor root privileges.
+ * Runs a cluster of two servers and a witness, in which the VMs are simulated. Each node is a
+ * separate process with its own loopback address. The cluster needs neither QEMU nor root
+ * privileges.
  */
 public final class SimulatedCluster implements AutoCloseable {
     public static final String WITNESS = "witness";
@@ -69,8 +69,8 @@ public final class SimulatedCluster implements AutoCloseable {
     }
 
     /**
-     * Starts a cluster with additional servers that are configured but never started. They stand in
-     * for a large cluster, whose nodes would not all fit on a small test machine.
+     * Starts a cluster with additional servers that are configured but never started. This
+     * approximates a cluster that is too large to run on a small test machine.
      */
     public static SimulatedCluster start(Map<String, Object> settings, int absentServerCount) {
         try {
@@ -93,7 +93,7 @@ public final class SimulatedCluster implements AutoCloseable {
     public void startNode(String name) {
         var node = NodeProcess.start(name, writeConfig(name), directory.resolve(name + ".log"));
         nodes.put(name, node);
-        // Restart the node, as a supervisor would.
+        // Restart the node, as a service manager would.
         node.onUnexpectedExit(() -> {
             if (!closed) {
                 startNode(name);
@@ -125,10 +125,7 @@ public final class SimulatedCluster implements AutoCloseable {
         return node;
     }
 
-    /**
-     * Returns the names of the VMs whose entity (the actor that manages a VM) is running on any
-     * node.
-     */
+    /** Returns the names of the VMs whose supervising actor is running on some node. */
     public Set<String> vmsWithEntity() {
         var vms = new HashSet<String>();
         nodes.values().forEach(node -> vms.addAll(node.supervisedVms()));

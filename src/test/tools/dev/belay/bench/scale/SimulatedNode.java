@@ -28,7 +28,7 @@ public final class SimulatedNode {
          * of the host's load.
          */
         ALLOCATED_BYTES("ALLOCATED"),
-        /** The space-separated names of the VMs for which this node makes the decisions. */
+        /** The space-separated names of the VMs whose supervisors run on this node. */
         COORDINATED_VMS("DECIDED");
 
         private final String label;

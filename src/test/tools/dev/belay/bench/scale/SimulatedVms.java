@@ -50,8 +50,8 @@ public final class SimulatedVms {
     }
 
     /**
-     * Creates one VM, with retries. The {@code ifMissing} parameter makes a retry safe if a request
-     * timed out but succeeded.
+     * Creates one VM, with retries. The query parameter {@code ifMissing} makes a retry safe if an
+     * earlier request succeeded despite a timeout.
      */
     private Object createOne(int number, boolean start) {
         var spec =

@@ -17,10 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 
-/**
- * A stub that rejects all requests to replicate a VM to another server, because a simulated VM has
- * no state.
- */
+/** A stub that rejects all replication requests. A simulated VM has no state to replicate. */
 final class UnsupportedReplication implements PairOperations {
     private static <T> CompletionStage<T> unsupported() {
         return CompletableFuture.failedFuture(

@@ -24,9 +24,7 @@ public final class DurationHistogram {
 
     /**
      * The state of the histogram at one point in time.
-     *
      * @param bounds the upper bound of each bucket except the last, which is unbounded
-     * @param sum the sum of all durations
      */
     public record Snapshot(List<Duration> bounds, List<Long> counts, Duration sum) {
         public static final Snapshot EMPTY = new DurationHistogram().snapshot();

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletionStage;
 public interface LeaseAuthority {
     enum Verdict {
         /**
-         * The incarnation is the server's latest and is not fenced. The lease runs from the time
+         * The incarnation is the server's latest and is not fenced. The lease period starts when
          * the request was sent.
          */
         GRANTED,

@@ -36,8 +36,8 @@ public final class LeaseRenewer implements AutoCloseable {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
     /**
-     * Extends the watchdog deadlines and permits guest network output until {@code deadline}
-     * (nanoseconds on CLOCK_BOOTTIME). It is called on each grant.
+     * Receives each lease grant. It extends the watchdog deadlines and permits guest network output
+     * until {@code deadline} (nanoseconds on CLOCK_BOOTTIME).
      */
     @FunctionalInterface
     public interface DeadlineExtender {
@@ -104,9 +104,9 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * Discards all grants and requests a new lease. This is needed after the local clock has
-     * stopped for a while, for example because a hypervisor paused this server. The grants may have
-     * expired in the meantime.
+     * Discards all grants and requests a new lease. Call this after the local clock has stopped,
+     * for example while a hypervisor paused this server. A stopped clock makes expired grants
+     * appear valid.
      */
     public synchronized void invalidateGrants() {
         validUntilNanos = Long.MIN_VALUE;
@@ -151,7 +151,6 @@ public final class LeaseRenewer implements AutoCloseable {
         fencedListener = listener;
     }
 
-    /** Blocks until the next grant arrives or the timeout elapses. */
     public void awaitGrant(Duration timeout) {
         nextGrantWithin(timeout).join();
     }
@@ -245,9 +244,9 @@ public final class LeaseRenewer implements AutoCloseable {
     }
 
     /**
-     * Retries before the next regular renewal. The cluster withholds the lease while it suspects
-     * that this server has failed. That suspicion may be lifted at any moment, and the current
-     * lease is about to expire.
+     * Schedules an early retry after the verdict DOUBTED, which means that the cluster suspects
+     * this server of having failed. The cluster may drop its suspicion at any moment. An early
+     * retry can then renew the lease before it expires.
      */
     private void scheduleRetry() {
         if (!retryScheduled.compareAndSet(false, true)) {

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * Tracks which nodes have an open API, meaning that it accepts unauthenticated requests. Each node
+ * Tracks which nodes' APIs are open, meaning that they accept unauthenticated requests. Each node
  * reports this through its {@link LivenessPort}. The result is used only for display.
  */
 public final class ApiExposureTracker extends PeerPoller<Boolean> {

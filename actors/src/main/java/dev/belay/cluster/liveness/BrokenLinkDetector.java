@@ -10,10 +10,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Detects broken links: pairs of nodes that cannot reach each other although other nodes reach
- * both. Neither node is fenced in that case (safety.md 17), so the operator must be notified. Brief
- * outages are ignored, because a failed node looks like a broken link until all nodes have detected
- * the failure.
+ * Detects broken links. A link is broken if one node cannot reach another, but other nodes can
+ * reach both. The cluster does not resolve this by fencing either node (safety.md 17). It only
+ * notifies the operator.
+ *
+ * <p>Brief outages are ignored, because a failed node looks like a broken link until all nodes have
+ * detected the failure.
  */
 final class BrokenLinkDetector {
     private static final Duration MIN_OUTAGE = Duration.ofSeconds(5);

@@ -20,14 +20,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Renews a server's lease (its permission to run VMs) through the local journal. While the local
- * journal is unresponsive, it also sends each request to the {@link LivenessPort} of the other
- * voting nodes. The first verdict wins. Every verdict comes from the quorum, through a read that
- * begins after the request (safety.md 8).
+ * Renews a server's lease through the local journal. While that journal is unresponsive, each
+ * request also goes to the {@link LivenessPort} of the other voters, and the first verdict (grant
+ * or refusal) is used. Every verdict comes from the quorum, through a read that begins after the
+ * request (safety.md 8).
  *
- * <p>The fallback is needed in two cases. After a node restart, the lease would expire before the
- * local journal is up. The local journal also stops responding when only the link to the Raft
- * leader is broken.
+ * <p>The fallback is needed in two cases. First, after a node restart, the lease would expire
+ * before the local journal is up. Second, this node may be able to reach other voters but not the
+ * Raft leader.
  */
 public final class FallbackLeaseAuthority implements LeaseAuthority {
     private static final int CONNECT_TIMEOUT_MILLIS = 500;

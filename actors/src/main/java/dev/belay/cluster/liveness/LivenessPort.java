@@ -38,25 +38,25 @@ import org.slf4j.LoggerFactory;
  * journal and the Pekko cluster, and uses dedicated threads so that it replies even under load.
  * Connected peers notice immediately when the process exits.
  *
- * <p>A node that has just started uses the ports of other nodes to renew its lease (its permission
- * to run VMs) until its own journal is up. After a partition, the port also notifies a node
- * promptly that it was removed from the cluster. Pekko's connections are too slow for that, because
- * their retry delay is about as long as the partition was.
+ * <p>A node that has just started renews its lease through the liveness ports of other nodes until
+ * its own journal is up. After a partition, peers also use a node's port to notify it that it was
+ * removed from the cluster. Pekko's connections are too slow for that, because their retry delay is
+ * about as long as the partition was.
  *
  * <p>Each request (left) and each reply (right) is one line of ASCII:
  *
  * <pre>
- *  belay/1 look                          belay/1 here NAME RUN_ID INCARNATION LEASE_MS
+ *  belay/1 look (status request)         belay/1 here NAME RUN_ID INCARNATION LEASE_MS
  *  belay/1 removed MEMBER_UID            (same reply as for "look")
- *  belay/1 renew ID SERVER INCARNATION   belay/1 lease ID GRANTED | DOUBTED | FENCED | UNKNOWN
- *  belay/1 time                          belay/1 time CLOCK_MS DISARM_NUMBER REMAINING_MS
+ *  belay/1 renew ID SERVER INCARNATION   belay/1 lease ID VERDICT (see LeaseAuthority)
+ *  belay/1 time                          belay/1 time FIELD … (see TimeReply)
  *  belay/1 endpoint                      belay/1 endpoint OPEN | GUARDED (API requires a token)
- *  belay/1 leaving                       belay/1 leaving YES | NO (machine is shutting down)
+ *  belay/1 leaving                       belay/1 leaving YES (machine is shutting down) | NO
  *  belay/1 report                        belay/1 report FIELD … (see NodeReport)
  *  belay/1 remember NEXT_VERSION         (echoes the request once the version is saved)
  *  belay/1 qemus                         belay/1 qemus USABLE_BUILD,… RUNNING_BUILD,…
  *  belay/1 qemu VM EPOCH                 belay/1 qemu BUILD
- *  belay/1 machine VM EPOCH              belay/1 machine TYPE
+ *  belay/1 machine VM EPOCH              belay/1 machine QEMU_MACHINE_TYPE
  *  (anything else, or no quorum)         belay/1 refused REASON
  * </pre>
  */
@@ -126,8 +126,8 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * The reply to a {@code time} request.
-     *
      * @param clockMillis the wall clock in milliseconds since 1970
+     * @param disarmRemaining how much longer automatic failover stays disabled
      */
     record TimeReply(long clockMillis, DisarmCountdown.Remaining disarmRemaining) {
         String toLine() {
@@ -195,7 +195,6 @@ public final class LivenessPort implements AutoCloseable {
 
     /**
      * Binds the port and starts serving requests.
-     *
      * @throws IOException if the address is not local or the port is in use
      */
     public static LivenessPort open(

@@ -14,8 +14,8 @@ final class LivenessPortClient {
     private LivenessPortClient() {}
 
     /**
-     * Sends a request and returns the reply line, or the string "null" if the peer closes the
-     * connection.
+     * Sends a request and returns the reply line. If the peer closes the connection without
+     * replying, the result is the literal text "null".
      */
     static String query(NodeDirectory.Node peer, int port, String request) throws IOException {
         try (var connection = new Socket()) {

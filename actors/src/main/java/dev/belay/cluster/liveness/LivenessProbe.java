@@ -19,8 +19,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps a connection open to one server's {@link LivenessPort} and probes it a few times per
  * second. The listener receives every result, and is notified immediately when the connection
- * breaks. While the node process refuses connections, this class also probes the port of the
- * watchdogs, which supervise the server's VM processes and outlive the node process.
+ * breaks.
+ *
+ * <p>A server also runs watchdogs, which supervise its VM processes and outlive its node process.
+ * If the node process refuses connections, this class probes the watchdogs' port too.
  */
 final class LivenessProbe {
     private static final Logger LOG = LoggerFactory.getLogger(LivenessProbe.class);
@@ -33,7 +35,8 @@ final class LivenessProbe {
     interface Listener {
         /**
          * Handles a probe result.
-         *
+         * @param watchdogResult {@code SILENT} if the watchdogs' port did not respond or was not
+         * probed
          * @param status the status that the node process reported, if it responded
          */
         void onResult(
@@ -68,8 +71,8 @@ final class LivenessProbe {
 
     /**
      * Starts probing the server.
-     *
-     * @param removedMemberUid supplies the server's member UID if the cluster has removed it
+     * @param removedMemberUid supplies the server's Pekko member UID if the server has been removed
+     * from the cluster
      * @return a callback that stops the probe
      */
     static Runnable start(
@@ -96,7 +99,10 @@ final class LivenessProbe {
         }
     }
 
-    /** Probes repeatedly until the connection breaks or a reply times out. */
+    /**
+     * Probes repeatedly until the connection breaks or a reply times out. The request "look" only
+     * asks for the status; "removed" also notifies the server that the cluster has removed it.
+     */
     private void probeWhileConnected(Socket connection) throws IOException {
         var in = LivenessPort.reader(connection);
         while (!stopped) {
@@ -149,7 +155,8 @@ final class LivenessProbe {
     }
 
     private void onConnectionError(IOException error) {
-        // One more attempt distinguishes a broken connection from an unreachable server.
+        // Try a new connection to find out whether the node process died. If it did, that
+        // connection is refused.
         if (ConnectErrors.isRefused(error) || tryConnect(ports.node()) == ConnectResult.REFUSED) {
             onConnectionRefused();
         } else {
@@ -159,8 +166,9 @@ final class LivenessProbe {
     }
 
     /**
-     * Reports a dead process only if the node's cluster port also refuses connections, because a
-     * firewall may be blocking just the liveness port.
+     * Handles a refused connection to the liveness port. The node process is reported as dead only
+     * if its Pekko port, {@code server.port()}, also refuses connections. Otherwise a firewall may
+     * be blocking just the liveness port.
      */
     private void onConnectionRefused() {
         if (tryConnect(server.port()) == ConnectResult.REFUSED) {

@@ -6,9 +6,9 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Detects servers that respond but cannot get a lease (the permission to run VMs) even though the
- * cluster has quorum. Their VMs would stay paused indefinitely, so these servers are treated as
- * failed after a timeout.
+ * Detects servers that respond but cannot get a lease even though the cluster has quorum. A server
+ * without a lease keeps its VMs paused. After a timeout, the server is treated as failed, so that
+ * its VMs can run elsewhere.
  */
 final class MissingLeaseDetector {
     private final Duration timeout;
@@ -20,9 +20,8 @@ final class MissingLeaseDetector {
 
     /**
      * Records a server's lease status.
-     *
      * @param leaseMissing whether the server is responding and eligible for a lease, but has none
-     * @param now the observer's monotonic time
+     * @param now this node's monotonic time
      */
     void setLeaseMissing(ServerName server, boolean leaseMissing, Duration now) {
         if (leaseMissing) {

@@ -7,7 +7,9 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Polls and caches the latest {@link NodeReport} of each node. */
+/**
+ * Polls and caches each node's latest {@link NodeReport}, which lists that node's local problems.
+ */
 public final class NodeReports extends PeerPoller<NodeReports.ReceivedReport> {
     /** A failed node's report is kept long enough for another node to take over its alerts. */
     private static final Duration RETENTION = Duration.ofMinutes(2);

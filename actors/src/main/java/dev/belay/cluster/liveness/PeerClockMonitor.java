@@ -9,9 +9,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Reports clock skew by polling the {@link LivenessPort} of the other nodes. The replies also
- * initialize the {@link DisarmCountdown} if an operator disarmed the cluster (suspended automatic
- * failover) before this process started.
+ * Reports clock skew by polling the {@link LivenessPort} of the other nodes.
+ *
+ * <p>If an operator has disarmed (temporarily disabled) automatic failover, each reply also states
+ * how much longer failover stays disarmed. A node that started during that period initializes its
+ * {@link DisarmCountdown} from this value.
  */
 public final class PeerClockMonitor extends PeerPoller<Duration> {
     private static final Logger LOG = LoggerFactory.getLogger(PeerClockMonitor.class);

@@ -15,9 +15,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Polls the other servers for their QEMU builds through the {@link LivenessPort}, and implements
- * the serving side of those requests. An unreachable server's last report stays valid, because the
- * server is expected to return with the same builds.
+ * Polls the other servers for their QEMU builds through the {@link LivenessPort}, and responds to
+ * their polls. An unreachable server's last report stays valid, because the server is expected to
+ * return with the same builds.
  */
 public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.Inventory>
         implements PeerQemuBuilds {
@@ -26,7 +26,7 @@ public final class PeerQemuBuildsPoller extends PeerPoller<PeerQemuBuildsPoller.
     private static final String MACHINE_TYPE_PREFIX = LivenessPort.PROTOCOL + " machine ";
     private static final String NO_VALUE = "-";
 
-    /** More builds would not fit into one reply line. */
+    /** Keeps the reply line short. */
     private static final int MAX_BUILDS_PER_LIST = 4;
 
     record Inventory(List<String> usableBuilds, List<String> runningBuilds) {}

@@ -45,11 +45,11 @@ import org.apache.pekko.cluster.UniqueAddress;
 import scala.jdk.javaapi.CollectionConverters;
 
 /**
- * Detects server failures from Pekko heartbeats and liveness probes. It notifies the server
- * entities (the actors that manage one server each) that run on this node. Only this node's own
- * observations can mark a server as lost, so a delayed report never causes fencing. Observations by
- * other nodes can only show that a server is still alive. Each node runs one instance, which has no
- * persistent state.
+ * Detects server failures from Pekko heartbeats and liveness probes, and notifies the server
+ * entities that run on this node. Each node runs one detector, which has no persistent state.
+ *
+ * <p>Only this node's own observations can mark a server as lost. Reports from other nodes count
+ * only as evidence that a server is alive, so a delayed report never causes fencing.
  */
 public final class ServerFailureDetector extends AbstractBehavior<ServerFailureDetector.Message> {
     public sealed interface Message {}
@@ -74,21 +74,18 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
 
     /**
      * The server has responded to this node again, or for the first time.
-     *
-     * @param incarnation the generation number that the server reported. It is empty if only Pekko
-     *     heartbeats arrived. In that case the server still runs the same process as before it
-     *     became unreachable
+     * @param incarnation the incarnation that the server reported. It is empty if only Pekko
+     * heartbeats arrived, because they carry no incarnation. The receiver then assumes that the
+     * incarnation is unchanged.
      */
     public record ServerResponded(ServerName server, Optional<Incarnation> incarnation)
             implements Notification {}
 
     /**
-     * The server is unresponsive, or has been without a lease (its permission to run VMs) for too
-     * long.
-     *
-     * @param vanishedCount the number of servers that vanished at about the same time. It includes
-     *     this server, and servers that have only just returned
-     * @param totalCount the number of vanished servers plus the number of responding servers
+     * The server is unresponsive, or has been without a lease for too long.
+     * @param vanishedCount the number of servers that stopped responding at about the same time.
+     * The count includes {@code server} itself, and servers that have only just recovered.
+     * @param totalCount {@code vanishedCount} plus the number of responding servers
      * @param processDead whether connections to the server's node process are refused
      * @param silentFor the time since anything was last received from the server
      */
@@ -252,7 +249,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
                         now().monotonic());
                 status.ifPresent(
                         reply -> notifyResponded(server, Optional.of(reply.incarnation())));
-                // Rereads the heartbeat status after each probe so that no verdict rests on stale
+                // Reread the heartbeat status after each probe, so that no verdict rests on stale
                 // heartbeats.
                 checkServers();
             }
@@ -261,8 +258,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     private void checkServers() {
-        // This handles the case in which another node has downed this node. A node that downs
-        // itself publishes the event at that moment.
+        // Publish SelfDowned if another node has downed this node. A node that downs itself has
+        // already published that event.
         if (!selfDownedPublished && cluster.selfMember().status() == MemberStatus.down()) {
             selfDownedPublished = true;
             getContext()
@@ -362,8 +359,8 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
     }
 
     /**
-     * Returns whether other nodes on the majority side reach the member. If so, only its link to
-     * this node is broken, so it still renews its lease and is not lost.
+     * Returns whether other nodes on the majority side can reach the member. Such a member counts
+     * as responding: only its link to this node is broken, and it can still renew its lease.
      */
     private boolean isReachedByMajoritySide(Member member) {
         var members = new HashSet<UniqueAddress>();
@@ -411,7 +408,6 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         }
     }
 
-    /** Returns the notification to send if the server is considered lost, or empty otherwise. */
     private Optional<ServerLost> detectLoss(ServerName server) {
         var now = now().monotonic();
         var liveness = isSuspect(server) ? liveness(server).markedAsSeenUp() : liveness(server);
@@ -448,6 +444,7 @@ public final class ServerFailureDetector extends AbstractBehavior<ServerFailureD
         return IsolationCheck.isIsolated(hasQuorum.getAsBoolean(), livenessByServer.values());
     }
 
+    /** Returns whether the cluster log already marks the server as suspected of having failed. */
     private boolean isSuspect(ServerName server) {
         return model.server(server).filter(ServerState.Suspect.class::isInstance).isPresent();
     }

@@ -6,9 +6,11 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * Announces an upcoming cluster version so that each node saves it in its data directory before the
- * upgrade. The saved version prevents an older build from starting on that node. Recording the
- * version in the journal is not enough, because an older build would miss the upgrade command.
+ * Announces an upcoming cluster version, which each node saves in its data directory before the
+ * upgrade. A build that does not support the saved version refuses to start on that node.
+ *
+ * <p>The upgrade is also recorded in the journal. That record alone is not enough, because a node
+ * with an older build would miss it.
  */
 public final class VersionAnnouncement {
     private static final String REQUEST_PREFIX = LivenessPort.PROTOCOL + " remember ";
@@ -19,11 +21,7 @@ public final class VersionAnnouncement {
         return REQUEST_PREFIX + version;
     }
 
-    /**
-     * Requests that all other nodes record the version.
-     *
-     * @return the nodes that did not confirm
-     */
+    /** Asks all other nodes to save the version, and returns those that did not confirm. */
     public static List<ServerName> announce(
             NodeDirectory nodeDirectory, int livenessPort, int version) {
         return nodeDirectory.nodes().stream()
@@ -33,6 +31,7 @@ public final class VersionAnnouncement {
                 .toList();
     }
 
+    /** Returns whether the node confirmed by echoing the request. */
     private static boolean announceTo(NodeDirectory.Node node, int livenessPort, int version) {
         try {
             return LivenessPortClient.query(node, livenessPort, formatRequest(version))

@@ -15,9 +15,9 @@ import org.slf4j.LoggerFactory;
  * Several machines may shut down together, for example on a UPS signal. Without the delay, the
  * cluster would lose quorum while guests are still powering off. Those guests would be paused, and
  * killed half a minute later.
- *
  * @param runsVms tests whether a server runs any VMs, according to this node's state
- * @param peerPortNumber the liveness port of the other nodes
+ * @param livenessPort the listener from which other nodes query this node's status
+ * @param peerPortNumber the port of that listener on the other nodes
  */
 public record VoterShutdownDelay(
         NodeDirectory nodeDirectory,
@@ -27,7 +27,10 @@ public record VoterShutdownDelay(
     private static final Logger LOG = LoggerFactory.getLogger(VoterShutdownDelay.class);
     private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
-    /** A UPS may signal the other machines several seconds later. */
+    /**
+     * How long to wait for other servers to begin shutting down. A UPS signal can reach them
+     * several seconds after it reaches this node.
+     */
     private static final Duration PEER_SHUTDOWN_GRACE_PERIOD = Duration.ofSeconds(20);
 
     enum DelayReason {

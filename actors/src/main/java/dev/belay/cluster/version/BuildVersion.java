@@ -5,15 +5,14 @@ import java.util.stream.IntStream;
 
 /**
  * The build of Belay that a node runs. Cluster members exchange it in Pekko's {@code app-version}.
- *
  * @param release the release name as printed by {@code belay --version}; empty for the first two
- *     releases, which do not report it
- * @param maxClusterVersion the highest cluster version that the build supports
+ * releases, which do not report it
+ * @param maxClusterVersion the highest {@link ClusterVersion} (version of the message and event
+ * formats) that the build supports
  */
 public record BuildVersion(String release, int maxClusterVersion) {
     private static final BuildVersion UNKNOWN = new BuildVersion("", ClusterVersion.FIRST);
 
-    /** Returns the build of this process. */
     public static BuildVersion current() {
         var release = BuildVersion.class.getPackage().getImplementationVersion();
         return new BuildVersion(release == null ? "development" : release, ClusterVersion.NEWEST);

@@ -41,7 +41,7 @@ public record NodeVersions(ActorSystem<?> system, NodeDirectory nodeDirectory, I
                         : describeBlockingNodes(blockingNodes, builds));
     }
 
-    /** Returns a message for the user about the nodes that block the next cluster version. */
+    /** Describes the nodes that block an upgrade of the cluster version. */
     public static String describeBlockingNodes(
             List<ServerName> blockingNodes, Map<ServerName, BuildVersion> builds) {
         return blockingNodes.stream()

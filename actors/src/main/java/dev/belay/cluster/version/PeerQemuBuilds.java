@@ -5,7 +5,6 @@ import java.util.Optional;
 
 /** The {@link QemuBuilds} that the other servers last reported. */
 public interface PeerQemuBuilds {
-    /** The implementation for a server without peers. */
     PeerQemuBuilds NONE =
             new PeerQemuBuilds() {
                 @Override
@@ -37,9 +36,8 @@ public interface PeerQemuBuilds {
     boolean isRunningOnAnyPeer(String build);
 
     /**
-     * Returns the QEMU build of a replica (a VM's process on one server). This method queries that
-     * server and blocks for up to a second. The result is empty if the server does not reply or
-     * does not support the query.
+     * Asks the replica's server which QEMU build the replica uses, blocking for up to a second. The
+     * result is empty if the server does not reply or does not support the query.
      */
     Optional<String> buildOf(ReplicaId replica);
 

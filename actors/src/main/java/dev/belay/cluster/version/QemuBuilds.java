@@ -46,8 +46,8 @@ public interface QemuBuilds {
     Set<String> runningBuilds();
 
     /**
-     * Returns whether a VM uses the build. VMs on other servers count too, because they may need a
-     * second QEMU process on this server.
+     * Returns whether any VM in the cluster uses the build. VMs on other servers count, because
+     * they may need to start a replica on this server.
      */
     boolean isNeeded(String build);
 
@@ -59,8 +59,8 @@ public interface QemuBuilds {
     Optional<String> buildOf(VmName vm, Epoch epoch);
 
     /**
-     * Returns a VM's versioned QEMU machine type, or empty if the VM has no QEMU process that Belay
-     * launched on this server.
+     * Returns a VM's versioned QEMU machine type, or empty unless Belay launched the VM's QEMU on
+     * this server.
      */
     default Optional<String> machineType(VmName vm, Epoch epoch) {
         return Optional.empty();

@@ -8,11 +8,11 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Determines when to upgrade the cluster version. The upgrade is irreversible, so it is due only
- * after all nodes have supported the next version for some time.
- *
- * @param supportedSince the monotonic time since which all nodes have supported it; empty while any
- *     node is unreachable or runs an older build
+ * Determines when to upgrade the cluster version, which selects the data formats that all nodes
+ * use. The upgrade is due only after all nodes have supported the next version for some time. The
+ * delay leaves time to return to the old release, which is impossible after the upgrade.
+ * @param supportedSince the monotonic time since which all nodes have supported the next version;
+ * empty while any node is unreachable or does not support it
  */
 public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     public static final VersionUpgradeTimer NOT_STARTED = new VersionUpgradeTimer(Optional.empty());
@@ -38,8 +38,8 @@ public record VersionUpgradeTimer(Optional<Duration> supportedSince) {
     }
 
     /**
-     * Returns the newest version that all the builds support. If a release was skipped, the cluster
-     * therefore upgrades in a single step.
+     * Returns the newest cluster version that all the builds support. If a release was skipped, the
+     * result can be several versions above the current cluster version.
      */
     public static int targetVersion(Collection<BuildVersion> builds) {
         return builds.stream()

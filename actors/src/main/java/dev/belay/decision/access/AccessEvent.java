@@ -7,7 +7,10 @@ import java.time.Instant;
 
 /** A change to the {@link Accounts}. These events are stored permanently. */
 public sealed interface AccessEvent extends JournalEvent {
-    /** A user was created or reset, with a single-use invitation for setting a password. */
+    /**
+     * A user was created, or an existing user's password was reset. The single-use invitation lets
+     * the user set a password.
+     */
     record UserAdded(
             Instant at,
             String name,

@@ -28,9 +28,8 @@ public sealed interface AccessInput {
 
     /**
      * Opens a session. The caller must have verified the user's password.
-     *
-     * @param password the stored hash that was used for that check. The login fails if the hash has
-     *     changed since
+     * @param password the stored hash against which the password was verified. The login fails if
+     * that hash is no longer current
      */
     record LogIn(
             String name,

@@ -37,8 +37,8 @@ public final class AccessStateMachine {
     public static final Pattern NAME_PATTERN = Pattern.compile("[a-z][a-z0-9.-]{0,39}");
 
     /**
-     * The maximum number of users, and separately of tokens. A limit is needed because every
-     * authentication scans them all.
+     * The maximum number of users, and also the maximum number of tokens. A limit is needed because
+     * every authentication scans all accounts.
      */
     private static final int MAX_ACCOUNTS_PER_KIND = 200;
 
@@ -282,8 +282,9 @@ public final class AccessStateMachine {
     private static List<Credential> addSession(
             List<Credential> sessions, Instant at, Credential newSession) {
         var validSessions = sessions.stream().filter(session -> session.isValid(at)).toList();
-        // A browser abandons a session every time it closes. Limit each client to half of a user's
-        // sessions, so that it cannot evict the sessions of other clients.
+        // A browser abandons a session every time it closes. Limit each client to half of the
+        // user's maximum number of sessions, so that abandoned sessions cannot evict the sessions
+        // of other clients.
         var sameClientSessions =
                 validSessions.stream()
                         .filter(session -> session.name().equals(newSession.name()))

@@ -8,8 +8,8 @@ import java.util.stream.Stream;
 
 /**
  * The users and API tokens that may access the cluster.
- *
- * @param version the number of events applied, so a higher value identifies the newer copy
+ * @param version the number of changes applied so far. Of two {@code Accounts} instances, the newer
+ * has the higher version.
  */
 public record Accounts(@WireName("changes") long version, List<User> users, List<Token> tokens) {
     public static final Accounts EMPTY = new Accounts(0, List.of(), List.of());
@@ -43,6 +43,7 @@ public record Accounts(@WireName("changes") long version, List<User> users, List
             sessions = List.copyOf(sessions);
         }
 
+        /** Sets the password, and discards the invitation. */
         User withPassword(SecretHash newHash) {
             return new User(name, permissions, Optional.of(newHash), Optional.empty(), sessions);
         }

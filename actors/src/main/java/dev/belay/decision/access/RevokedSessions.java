@@ -9,12 +9,11 @@ import java.util.stream.Stream;
 
 /**
  * The revocation list for browser sessions that were opened with the cluster's shared token.
- * Logging out adds a session. Copies of this list can be merged in any order.
+ * Logging out adds the session to this list. Copies of this list can be merged in any order.
  *
- * <p>When the list is full, the entry with the earliest expiry is dropped. To keep that session
- * revoked, a full list also rejects every session whose expiry is no later than the earliest expiry
- * in the list.
- *
+ * <p>When the list overflows, the session with the earliest expiry is dropped. To keep dropped
+ * sessions revoked, a full list also revokes every session that expires no later than the list's
+ * last entry.
  * @param sessions ordered by expiry, latest first
  */
 public record RevokedSessions(List<TokenSession> sessions) {

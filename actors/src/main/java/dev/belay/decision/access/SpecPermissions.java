@@ -13,19 +13,19 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Restricts the VM specs that a user may submit if their role is limited to some VMs. A VM can read
- * any file that is listed in its spec, even another VM's file, and can see the traffic on its
- * bridge. Cluster images are available to all users.
+ * Restricts which files and bridges a user may name in a VM spec, if the user's role covers only
+ * some VMs. Without this restriction, the user could attach another VM's disk or see the traffic on
+ * any bridge. Cluster images are available to all users.
  */
 public final class SpecPermissions {
     private SpecPermissions() {}
 
     /**
-     * A server's file or bridge, as used by a VM.
-     *
-     * @param usage how the resource is attached. Changing it requires permission too: a guest could
-     *     write an image header to a raw disk, and that header could refer to other files once the
-     *     disk's format is changed.
+     * A file or bridge on a server, as used by a VM.
+     * @param usage how the resource is attached, such as a disk's format, or "medium" for an ISO.
+     * Changing the usage requires permission too. Otherwise a guest could write a qcow2 header to
+     * its raw disk and name another file as the backing file. The user could then read that file by
+     * changing the disk's format to qcow2.
      */
     private record HostResource(String usage, String name) {}
 

@@ -6,14 +6,13 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * A browser session that was opened with the cluster's shared token. Neither field is secret,
- * because the session cookie is valid only with a signature.
+ * A browser session that was opened with the cluster's shared token. Neither field is secret. The
+ * fields alone are not enough to forge a session cookie, which also needs a signature.
  */
 public record TokenSession(String id, @WireName("end") Instant expiresAt) {
     private static final Pattern TEXT_PATTERN =
             Pattern.compile("([a-z0-9]{1,64})-([1-9][0-9]{0,11})");
 
-    /** Reads the result of {@link #text}. */
     public static Optional<TokenSession> parse(String text) {
         var matcher = TEXT_PATTERN.matcher(text);
         return matcher.matches()

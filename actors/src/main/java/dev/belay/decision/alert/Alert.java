@@ -6,10 +6,9 @@ import java.time.Instant;
 
 /**
  * A notification that a problem has started, worsened or ended.
- *
  * @param concern the problem, or its last reported state if it has ended
- * @param startedAt identifies this occurrence of the problem. All alerts for one occurrence have
- *     the same value. That almost always holds even if different nodes send them.
+ * @param startedAt identifies this occurrence of the problem. All alerts for one occurrence
+ * normally have the same value. Alerts from different nodes occasionally disagree.
  */
 public record Alert(
         @WireName("occasion") Transition transition,
@@ -23,6 +22,7 @@ public record Alert(
         CLOSED
     }
 
+    /** Returns whether the problem has ended, even if it was not fixed. */
     public boolean isResolution() {
         return transition == Transition.RESOLVED || transition == Transition.CLOSED;
     }

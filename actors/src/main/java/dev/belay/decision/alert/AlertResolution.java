@@ -16,9 +16,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Decides whether a problem has really ended when it disappears from the problem list. It may
- * merely be hidden by a worse problem.
- *
+ * Decides whether a problem (a {@link Concern}) has really ended. A problem can disappear from the
+ * problem list merely because a worse problem hides it. A problem ends as {@code RESOLVED} if it
+ * was fixed, or as {@code CLOSED} if its subject was removed or turned off.
  * @param reportingNodes the nodes that have reported their local problems
  */
 public record AlertResolution(
@@ -37,7 +37,11 @@ public record AlertResolution(
     private static final Optional<Transition> RESOLVED = Optional.of(Transition.RESOLVED);
     private static final Optional<Transition> CLOSED = Optional.of(Transition.CLOSED);
 
-    /** Returns how the problem ended, or empty if it persists or its state is unknown. */
+    /**
+     * Returns how the problem ended, or empty if it persists or its state is unknown. The problem's
+     * ID has the form {@code kind/subject}. The kind {@code VOTES} concerns the quorum, and {@code
+     * DISARMED} means that failover is disabled.
+     */
     public Optional<Transition> outcome(Concern concern) {
         if (!cluster.isCurrent() || !cluster.view().quorum().hasQuorum()) {
             return STILL_OPEN;
@@ -67,6 +71,10 @@ public record AlertResolution(
         };
     }
 
+    /**
+     * Returns the outcome of a problem that only the affected node can detect. Such a problem
+     * counts as resolved only if that node has sent a report.
+     */
     private Optional<Transition> selfReportedOutcome(String nodeName) {
         return nodeOutcome(nodeName)
                 .filter(transition ->

@@ -19,10 +19,13 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Turns the cluster's problems ({@link Concern}) into alerts: when a problem has persisted briefly,
- * when it worsens, and when it ends. Every node tracks this state, but only one node sends. If the
- * sender fails, its successor sends every alert that may be undelivered, because a duplicate is
- * better than a lost alert.
+ * Turns the cluster's problems, each a {@link Concern}, into alerts. The first alert is sent when a
+ * problem has outlasted a short delay. Further alerts are sent when the problem worsens and when it
+ * ends.
+ *
+ * <p>Every node tracks the problems, but only one node sends alerts. If the sender fails, its
+ * successor sends every alert that may be undelivered, because a duplicate is better than a lost
+ * alert.
  */
 public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     /**
@@ -37,17 +40,16 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     /** The longest time between the failure of the sending node and another node's takeover. */
     static final Duration HANDOVER_DELAY = Duration.ofSeconds(45);
 
-    /** This node's role in sending alerts. */
     public enum SenderRole {
         SENDER,
         /**
-         * Another node is the sender and no alerts are undelivered, so due alerts can be assumed to
-         * have been sent.
+         * Another node is the sender and has no delivery backlog, so due alerts are assumed to have
+         * been sent.
          */
         FOLLOWER,
         /**
-         * Another node is the sender but some alerts are undelivered, so this node keeps new
-         * problems marked as unreported.
+         * Another node is the sender, but has a delivery backlog. This node cannot assume that
+         * alerts were sent, and keeps new problems marked as unreported.
          */
         STANDBY
     }
@@ -106,7 +108,6 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
         return problemsById.keySet();
     }
 
-    /** Returns an alert for each reported problem that is still tracked. */
     public List<Alert> openAlerts() {
         return problemsById.values().stream()
                 .flatMap(problem ->
@@ -121,8 +122,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
 
     /**
      * Compares the current problems with the tracked ones and determines which alerts are due.
-     *
-     * @param outcomeOf returns how a problem ended, see {@link AlertResolution#outcome}
+     * @param outcomeOf returns how a problem ended, or empty if it is not known to have ended (see
+     * {@link AlertResolution#outcome})
      */
     public Result update(
             List<Concern> concerns,
@@ -153,8 +154,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     }
 
     /**
-     * Returns whether a problem has ended although another problem now uses its ID. For example, a
-     * VM that was down may now run unprotected.
+     * Returns whether a problem has ended and a different problem has taken over its ID. For
+     * example, a VM that was down may now run unprotected.
      */
     public static boolean isSuperseded(
             Concern previous, Function<Concern, Optional<Transition>> outcomeOf) {
@@ -238,8 +239,8 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
             SenderRole role,
             List<Alert> alerts) {
         var endedAt = outcome.map(_ -> tracked.endedAt().filter(now::isAfter).orElse(now));
-        // Discard an ended problem even if the sender is failing to deliver alerts. The alert could
-        // be stale by the time this node takes over.
+        // For an ended problem, STANDBY behaves like FOLLOWER and eventually discards the problem.
+        // If the problem were kept, this node could send a stale alert when it becomes the sender.
         if (endedAt.isEmpty()
                 || !isDueOrPresumedSent(
                         endedAt.get().plus(SETTLE_DELAY),
@@ -274,9 +275,10 @@ public record AlertTracker(Map<String, TrackedProblem> problemsById) {
     }
 
     /**
-     * Returns a start time that all nodes are likely to agree on: the time in the journal if it is
-     * recent, or else the observation time rounded down. Two occurrences of a problem are at least
-     * twice {@link #SETTLE_DELAY} apart, so they never share a start time.
+     * Returns a start time that all nodes are likely to agree on. This is the time recorded in the
+     * journal, if that time is recent. Otherwise it is the observation time, rounded down to a
+     * multiple of {@code 2 * SETTLE_DELAY}. Two occurrences of a problem are at least that far
+     * apart, so rounding never gives them the same start time.
      */
     private static Instant startTime(Concern concern, Instant observedAt) {
         long windowSeconds = 2 * SETTLE_DELAY.toSeconds();

@@ -10,16 +10,15 @@ import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 
 /**
- * The input for creating a backup and applying retention on a server.
- *
- * @param context empty during an upgrade from Belay 0.2.0, because old nodes do not send it. No
- *     backups are removed in that case.
+ * The input that a server needs to create a backup and then remove expired backups.
+ * @param context the cluster's records of earlier backups. It is empty during an upgrade from Belay
+ * 0.2.0, because old nodes do not send it. No backups are removed in that case.
  */
 public record BackupJob(
         @WireName("order") BackupParameters parameters,
         Disks disks,
         @WireName("history") Optional<BackupContext> context) {
-    /** The copy of the VM's disks to read. */
+    /** The disks to back up, and the server that holds them. */
     public sealed interface Disks {
         VmName vm();
 

@@ -33,8 +33,10 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     public sealed interface Input {}
 
     /**
-     * Acquires or renews a lock. If {@code forRemoval} is false, the lock pins the backup against
-     * removal.
+     * Acquires or renews a lock.
+     * @param id identifies the lock
+     * @param forRemoval true if the holder is about to remove the backup; false to pin the backup
+     * so that it cannot be removed
      */
     public record LockBackup(String id, @WireName("folder") String directory, boolean forRemoval)
             implements Input {}
@@ -86,7 +88,10 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
         return locks.stream().anyMatch(lock -> lock.id().equals(id));
     }
 
-    /** Returns the directories that were pinned at the time of the latest event. */
+    /**
+     * Returns the directories that are locked against removal. The result includes locks that have
+     * expired since the latest event.
+     */
     public List<String> pinnedDirectories() {
         return locks.stream()
                 .filter(lock -> !lock.forRemoval())
@@ -99,7 +104,8 @@ public record BackupLocks(@WireName("held") List<BackupLocked> locks) {
     }
 
     /**
-     * Compares only the last path segment, because several paths may lead to the same directory.
+     * Compares only the last segment of each path, because different full paths may lead to the
+     * same directory.
      */
     private boolean isBeingRemoved(String directory, Instant now) {
         var suffix = "/" + directory.substring(directory.lastIndexOf('/') + 1);

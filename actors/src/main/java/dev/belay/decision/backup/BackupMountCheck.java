@@ -19,8 +19,9 @@ public record BackupMountCheck(
             "Mount the backup storage. If the change is intended, run one backup with --accept-mount";
 
     /**
-     * Compares the mount with that of earlier backups. Device names and addresses may change, so
-     * the check also passes if the latest backup is still present.
+     * Compares the mount with that of earlier backups. The check also passes if the latest backup
+     * is still present, because the same storage can reappear under a new device name or address.
+     * @param latestBackupPerServer ordered from oldest to newest
      */
     public Optional<String> checkMountUnchanged(ServerName self, List<StoredBackup> latestBackupPerServer) {
         if (latestBackupPerServer.isEmpty() || directoryExists.test(latestBackupPerServer.getLast().directory())) {
@@ -34,8 +35,8 @@ public record BackupMountCheck(
                                         && backup.mountPoint().equals(latest.mountPoint()))
                         .findFirst();
         var baseline = localBackup.orElse(latest);
-        // Each server may mount its own disk at this path, so compare only the mount point if
-        // another server created the earlier backup.
+        // If another server created the earlier backup, only the mount points must match, because
+        // each server may mount its own disk there.
         boolean isSameMount =
                 baseline.mountPoint().equals(mountPoint)
                         && (localBackup.isEmpty()

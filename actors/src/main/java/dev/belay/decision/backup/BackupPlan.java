@@ -26,8 +26,8 @@ public record BackupPlan(
         int failures) {
 
     /**
-     * How late a backup may be before it counts as missed. It may queue behind others and take
-     * hours.
+     * How late a backup may be before it counts as missed. The limit is long because a backup may
+     * queue behind other backups and take hours.
      */
     public static final Duration MISSED_AFTER = Duration.ofHours(12);
 
@@ -74,13 +74,12 @@ public record BackupPlan(
     }
 
     /**
-     * The result of one backup attempt. One node both records these times and decides when the next
-     * backup is due. With two different clocks, a backup could be due again immediately after every
-     * run.
-     *
+     * The result of one backup attempt. The times come from the scheduling node's clock. If they
+     * came from a lagging clock, the backup could appear to predate its scheduled time and would be
+     * due again at once.
      * @param directory the location of the complete backup, or empty if the attempt failed
      * @param detail after a failure, the reason; after a success, the server's name and any
-     *     limitations of the backup
+     * limitations of the backup
      */
     public record BackupAttempt(
             @WireName("began") Instant startedAt,

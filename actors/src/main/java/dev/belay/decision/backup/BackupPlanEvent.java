@@ -41,8 +41,8 @@ public sealed interface BackupPlanEvent extends JournalEvent {
             implements SnapshotEvent {}
 
     /**
-     * A backup or snapshot was removed. Removals by retention do not produce this event. The
-     * directory is empty if the snapshot was never saved.
+     * A backup or snapshot was removed. Removals by the retention policy do not produce this event.
+     * @param directory an empty string if the snapshot was never saved
      */
     record BackupRemoved(
             Instant at, VmName vm, String vmId, String name, @WireName("folder") String directory)

@@ -8,7 +8,10 @@ import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Optional;
 
-/** A request to change a backup schedule, or to record the result of a backup or snapshot. */
+/**
+ * A request to change a VM's backup plan, or to record the result of a backup or snapshot. A plan
+ * consists of a schedule and the results of its runs.
+ */
 public sealed interface BackupPlanInput {
     /** Sets a VM's backup schedule, or removes it if {@code schedule} is empty. */
     record PlanBackups(VmName vm, @WireName("daily") Optional<DailySchedule> schedule)
@@ -36,7 +39,10 @@ public sealed interface BackupPlanInput {
         }
     }
 
-    /** Records the location of a completed backup, and which backups retention removed. */
+    /**
+     * Records the location of a completed backup, and the backups that the retention policy
+     * removed.
+     */
     record RecordBackup(VmName vm, StoredBackup backup) implements BackupPlanInput {}
 
     record RecordSnapshot(VmName vm, SnapshotRecord snapshot) implements BackupPlanInput {}

@@ -13,12 +13,14 @@ import dev.belay.decision.backup.BackupPlanInput.RecordAttempt;
 import java.time.Instant;
 
 /**
- * The pure state machine for backup schedules and their results. A scheduled backup is recorded
- * only when it ends. If its node fails before then, the backup stays due and another node starts it
- * again.
+ * The pure state machine for backup plans. A plan holds one VM's backup schedule and the results of
+ * its backups. A scheduled backup stays due until its result is recorded. If a node fails in the
+ * middle of a backup, no result is recorded, and another node starts the backup again.
  */
 public final class BackupPlanStateMachine {
-    /** All plans must fit into one message between nodes. */
+    /**
+     * The number of plans is limited because all of them must fit into one message between nodes.
+     */
     static final int MAX_PLANS = 200;
 
     private BackupPlanStateMachine() {}

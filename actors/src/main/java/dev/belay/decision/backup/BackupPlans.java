@@ -10,9 +10,8 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * The backup schedules of all VMs. A plan is tied to the VM's name, so it still applies after the
+ * The backup plans of all VMs. A plan is tied to the VM's name, so it continues to apply after the
  * VM is deleted and restored.
- *
  * @param plans sorted by VM name
  */
 public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
@@ -27,8 +26,7 @@ public record BackupPlans(@WireName("all") List<BackupPlan> plans) {
     }
 
     /**
-     * Returns the plan whose backup has been due longest, or empty if none can run now.
-     *
+     * Returns the most overdue plan, or empty if no backup can run now.
      * @param canBackUp tests whether a VM has a complete copy of its disks
      */
     public Optional<BackupPlan> nextDue(Instant now, Predicate<VmName> canBackUp) {

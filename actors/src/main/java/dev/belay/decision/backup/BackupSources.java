@@ -13,7 +13,10 @@ import java.util.stream.Stream;
 public final class BackupSources {
     private BackupSources() {}
 
-    /** Returns the directories that contain the VM's source images and appear to be backups. */
+    /**
+     * Returns the directories of those source images that may belong to a backup: either the image
+     * is named after its disk, or the directory's name ends with a timestamp.
+     */
     public static List<String> candidateDirectories(VmSpec spec) {
         return mirroredDisks(spec)
                 .filter(disk ->
@@ -25,8 +28,8 @@ public final class BackupSources {
     }
 
     /**
-     * Returns the backup that all mirrored disks come from. Attaching a single disk from a backup
-     * does not count as a restore.
+     * Returns the backup's directory if all mirrored disks come from the same backup. Attaching a
+     * single disk from a backup does not count as a restore.
      */
     public static Optional<String> restoredFrom(VmSpec spec) {
         var directories = candidateDirectories(spec);

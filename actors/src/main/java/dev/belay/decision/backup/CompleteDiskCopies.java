@@ -13,8 +13,8 @@ public final class CompleteDiskCopies {
     private CompleteDiskCopies() {}
 
     /**
-     * Returns the copies. If the VM has a copy on a second server (a mirror or lockstep secondary),
-     * that copy comes first.
+     * Returns the copies. A copy on a second server (a mirror or lockstep secondary) comes first.
+     * If the VM runs on disks borrowed from its mirror, the copy on the VM's own server is omitted.
      */
     public static List<BackupJob.Disks> of(VmState.Present state) {
         return switch (state) {

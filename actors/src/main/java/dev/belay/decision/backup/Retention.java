@@ -10,16 +10,18 @@ import java.util.function.ToLongFunction;
  * manual) is handled separately.
  */
 public final class Retention {
-    /** The names of the removed backups must fit into one message between nodes. */
+    /**
+     * Limits the removals so that the list of removed names fits into one message between nodes.
+     */
     private static final int MAX_REMOVED = 500;
 
     private Retention() {}
 
     /**
      * Returns the backups to remove so that {@code keepCount} are left, including the new backup.
-     * Duplicates are removed first, because scheduled backups of a stopped VM would otherwise
-     * replace its history with identical copies.
      *
+     * <p>Duplicates are removed first. All scheduled backups of a stopped VM are identical, and
+     * they must not displace the VM's earlier backups.
      * @param olderBackups the complete backups that precede the new backup
      * @param isDuplicate whether a backup has the same content as the new backup
      */

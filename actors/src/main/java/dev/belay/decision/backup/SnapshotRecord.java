@@ -9,12 +9,11 @@ import java.util.List;
 /**
  * The journal's record of a VM snapshot. The record is available even if no server can currently
  * read the snapshot.
- *
  * @param id identifies one attempt to take the snapshot
- * @param node the server that stored the snapshot; while the snapshot is pending, the node that
- *     runs the task
- * @param directory empty until the snapshot is saved
- * @param error empty unless the attempt failed
+ * @param node the server that stored the snapshot. For a pending snapshot, this is the node that
+ * runs the task.
+ * @param directory the path of the snapshot, or an empty string until it is saved
+ * @param error an empty string unless the attempt failed
  */
 public record SnapshotRecord(
         String id,
@@ -48,8 +47,8 @@ public record SnapshotRecord(
     }
 
     /**
-     * Merges this record into a VM's records. If two attempts use the same name, the first in the
-     * journal wins. A late failure does not replace a success.
+     * Returns a VM's records with this record merged in. If two attempts use the same name, the
+     * first in the journal wins. A late failure does not replace a success.
      */
     public List<SnapshotRecord> mergeInto(List<SnapshotRecord> records) {
         boolean isNameTaken =
@@ -71,7 +70,10 @@ public record SnapshotRecord(
         return List.copyOf(updated);
     }
 
-    /** Returns whether an event for the given snapshot makes this record obsolete. */
+    /**
+     * Returns whether a later journal event with the given snapshot name and directory makes this
+     * record obsolete.
+     */
     public boolean isReplacedBy(String otherName, String otherDirectory) {
         return name.equals(otherName) && (failed() || directory.equals(otherDirectory));
     }

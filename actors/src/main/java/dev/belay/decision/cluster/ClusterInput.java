@@ -10,7 +10,8 @@ public sealed interface ClusterInput {
     sealed interface Request extends ClusterInput {}
 
     /**
-     * Disables automatic failover for the given duration from now, replacing any current period.
+     * Disables automatic failover for the given duration, starting now. This request replaces any
+     * earlier {@code Disarm} request.
      */
     record Disarm(
             @WireName("length") Duration duration,
@@ -22,10 +23,9 @@ public sealed interface ClusterInput {
     record Arm() implements Request {}
 
     /**
-     * Proposes the lease settings of a server that requests admission. The first proposal becomes
-     * the cluster's settings.
-     *
-     * @param replaceExisting whether an operator asked to replace the cluster's settings
+     * Proposes a joining server's lease terms (timing settings). The whole cluster uses the first
+     * terms that are proposed.
+     * @param replaceExisting whether an operator asked to replace the cluster's terms
      */
     @WireName("OfferTerms")
     record ProposeLeaseTerms(LeaseTerms terms, boolean replaceExisting) implements ClusterInput {}

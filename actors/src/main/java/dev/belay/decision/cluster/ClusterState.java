@@ -5,15 +5,15 @@ import dev.belay.model.WireName;
 import java.util.Optional;
 
 /**
- * Cluster-wide state: whether automatic failover is enabled (armed), and the timing of the leases
- * that permit servers to run VMs.
+ * Cluster-wide state: whether automatic failover is enabled, and the timing of the leases that
+ * permit servers to run VMs.
  */
 public sealed interface ClusterState {
     ClusterState INITIAL = new FailoverEnabled(0, Optional.empty());
 
     /**
-     * Returns how many times the cluster has been disarmed. The count is also the number of the
-     * latest {@link DisarmPeriod}.
+     * Returns how many times an operator has disarmed (temporarily disabled) failover. The count
+     * also identifies the latest {@link DisarmPeriod}.
      */
     long disarmCount();
 
@@ -24,7 +24,6 @@ public sealed interface ClusterState {
 
     ClusterState withLeaseTerms(LeaseTerms leaseTerms);
 
-    /** Automatic failover is enabled. */
     record FailoverEnabled(
             @WireName("number") long disarmCount,
             @WireName("terms") Optional<LeaseTerms> leaseTerms)

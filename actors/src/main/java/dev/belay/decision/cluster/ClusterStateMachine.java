@@ -17,19 +17,20 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The pure state machine that tracks whether automatic failover is enabled (armed).
+ * The pure state machine that tracks whether automatic failover is enabled.
  *
  * <pre>
- *  Armed --Disarm--> Disarmed --Arm, DisarmExpired--> Armed
- *                    ^    |
- *                    +----+ Disarm
+ *  FailoverEnabled --Disarm--> FailoverDisabled --Arm, DisarmExpired--> FailoverEnabled
+ *                              ^    |
+ *                              +----+ Disarm
  * </pre>
  *
  * <p>It also stores the lease settings, which must be equal on all servers. The first server to
  * join supplies them.
  *
- * <p>The VM and server state machines treat the armed state as advisory. A stale value can cause or
- * delay a failover, but never makes a VM run twice.
+ * <p>The VM and server state machines treat the failover setting as advisory. A stale value can
+ * cause or delay a failover, but never makes a VM run twice.
+ *
  */
 public final class ClusterStateMachine {
     public static final Duration MAX_DISARM_DURATION = Duration.ofHours(24);
@@ -83,7 +84,10 @@ public final class ClusterStateMachine {
         };
     }
 
-    /** Returns the reason to refuse a node whose lease settings differ, or empty if they match. */
+    /**
+     * Returns a reason to refuse the node if its lease terms (timing settings) differ from the
+     * cluster's.
+     */
     public static Optional<String> leaseTermsMismatch(LeaseTerms clusterTerms, LeaseTerms nodeTerms) {
         return clusterTerms.equals(nodeTerms)
                 ? Optional.empty()

@@ -21,14 +21,12 @@ import java.util.Optional;
  * reachability of the servers. It guides placement, but may be stale and is never proof that a
  * server has stopped.
  *
- * <p>The shortages, estimates and votes are filled in only for reports to users.
- *
+ * <p>The shortages, estimates and quorum are filled in only for reports to users.
  * @param disarmPeriod present while automatic failover is disabled
- * @param memoryClaims the memory that is needed by VMs that are waiting, or about to wait, for a server
+ * @param memoryClaims the memory needs of VMs that are waiting, or about to wait, for a server
  * @param shortages the VMs that would not fit elsewhere if all VMs of their server had to fail over
- * @param quorum which voting nodes respond, and whether they form a quorum
  * @param relatedVms the VMs that should be running and that affect the placement or start of other
- *     VMs
+ * VMs
  */
 public record ClusterView(
         List<ServerView> servers,
@@ -100,6 +98,7 @@ public record ClusterView(
                 servers, Optional.empty(), memoryClaims, shortages, estimates, quorum, relatedVms);
     }
 
+    /** Keeps only the memory claims of VMs that are waiting for their dependencies to start. */
     public ClusterView withOnlyStartOrderClaims() {
         return new ClusterView(
                 servers,
@@ -115,12 +114,10 @@ public record ClusterView(
         return new ClusterView(servers, disarmPeriod, memoryClaims, shortages, estimates, quorum, vms);
     }
 
-    /** Returns the view as if the VM were booting on the given server. */
     public ClusterView withVmBootingOn(VmName vm, ServerName server) {
         return withVmOn(vm, server, false);
     }
 
-    /** Returns the view as if the VM had migrated to the given server without a reboot. */
     public ClusterView withVmMigratedTo(VmName vm, ServerName server) {
         return withVmOn(vm, server, true);
     }
@@ -134,7 +131,10 @@ public record ClusterView(
         return withRelatedVms(updated);
     }
 
-    /** Counts the other VMs on a server that are in the given VM's anti-affinity group. */
+    /**
+     * Counts the VMs on the server that share the given VM's anti-affinity group. The given VM
+     * itself is not counted.
+     */
     public long antiAffinityConflicts(VmSpec vm, ServerName server) {
         var group = vm.placement().antiAffinityGroup();
         return group.isEmpty()
@@ -248,7 +248,10 @@ public record ClusterView(
             return live && reachable && !suspect;
         }
 
-        /** Considers only the components that the VM uses. */
+        /**
+         * Returns the least healthy component that the VM uses, or empty if the VM uses no
+         * unhealthy component.
+         */
         public Optional<Component> worstUnhealthyComponent(VmSpec vm) {
             return components.stream()
                     .filter(Component::isUnhealthy)
@@ -320,12 +323,10 @@ public record ClusterView(
     }
 
     /**
-     * A VM's memory shortage in a failover. The VM would fit on another server by itself, but not
-     * together with the other VMs of its server.
-     *
-     * @param competingVms the VMs of the same server that are placed first. The list may be
-     *     truncated.
-     * @param unlistedCount how many VMs were omitted from that list
+     * Describes the memory that a VM would lack if its server failed. The VM alone would fit on
+     * another server, but other VMs of the failed server take the memory first.
+     * @param competingVms those other VMs; the list may be truncated
+     * @param unlistedCount how many VMs were omitted from {@code competingVms}
      * @param missingMiB the smallest shortfall on any eligible server
      */
     public record Shortage(List<VmName> competingVms, int unlistedCount, int missingMiB) {

@@ -5,9 +5,8 @@ import java.time.Duration;
 import java.time.Instant;
 
 /**
- * A period during which automatic failover is disabled.
- *
- * @param requestedBy the requester's name, as given in the request
+ * A period during which automatic failover is disarmed (disabled).
+ * @param at the start of the period
  */
 public record DisarmPeriod(
         Instant at,
@@ -22,10 +21,11 @@ public record DisarmPeriod(
     }
 
     /**
-     * Returns the remaining time by the wall clock, for use when the original timer has been lost.
-     * The result is clamped between zero and the full duration, so a clock jump can shorten or
-     * restart the period but never make it endless. Only the timing of failovers depends on this
-     * value.
+     * Returns the remaining time according to the wall clock. This value is used to recreate the
+     * timer that ends the period, and affects only the timing of failovers.
+     *
+     * <p>The result is clamped between zero and the full duration. A clock jump can therefore
+     * shorten or restart the period, but cannot make it endless.
      */
     public Duration remaining(Instant now) {
         var remaining = Duration.between(now, until());

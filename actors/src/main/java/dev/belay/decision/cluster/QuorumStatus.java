@@ -8,8 +8,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The cluster's voting nodes, and which of them are not responding. Without a majority, servers
- * cannot renew their permission to run VMs, and all VMs pause.
+ * Lists the cluster's voters and those among them that are not responding. Without a majority of
+ * voters, servers cannot renew their leases, and their VMs pause. Only lockstep pairs can keep
+ * running (safety.md 14).
  */
 public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsive) {
     /** Used when the voters were not queried. */
@@ -39,8 +40,8 @@ public record QuorumStatus(List<ServerName> voters, List<ServerName> unresponsiv
     }
 
     /**
-     * Returns false if losing the given node would leave no majority. A node that does not vote or
-     * is already unresponsive can always be lost.
+     * Returns false if losing the given node would leave no majority. Returns true for a node that
+     * does not vote or is already unresponsive.
      */
     public boolean canLose(ServerName node) {
         return !voters.contains(node)

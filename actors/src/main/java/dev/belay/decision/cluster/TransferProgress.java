@@ -19,7 +19,10 @@ public record TransferProgress(long bytes, long totalBytes, Optional<String> wai
         return new TransferProgress(0, 0, Optional.of(waitingFor));
     }
 
-    /** Returns a sentence with a leading space, or an empty string while the size is unknown. */
+    /**
+     * Returns a sentence to append to a message, including the leading space. It is empty if the
+     * transfer has started but its size is unknown.
+     */
     public String messageSuffix() {
         if (waitingFor.isPresent()) {
             return " Queued behind %s.".formatted(waitingFor.get());

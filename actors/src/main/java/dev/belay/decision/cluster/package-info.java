@@ -1,6 +1,4 @@
-/**
- * Pure logic for cluster-wide state, and the view of the servers on which VM decisions are based.
- */
+/** Pure logic for cluster-wide state, and the cluster view that VM decisions use. */
 @NullMarked
 package dev.belay.decision.cluster;
 

@@ -27,12 +27,10 @@ import java.util.stream.Stream;
 
 /**
  * A failover drill, in which one server is deliberately isolated from all other nodes for a while.
- * Its VMs fail over through the normal logic, and this record compares the results with the
- * forecast.
- *
+ * Its VMs fail over through the normal logic. This record compares the results with the forecast,
+ * Belay's prediction of what happens to each VM.
  * @param startedAt wall-clock time, for display only
  * @param wasIsolationDetected whether the other nodes have detected the server's absence
- * @param vmResults one entry for each VM in the forecast
  */
 public record Drill(
         ServerName server,
@@ -132,8 +130,8 @@ public record Drill(
         }
 
         /**
-         * Classifies the outcome. A {@link ReplicaId} that did not exist before the drill means that
-         * the VM was restarted.
+         * Returns RUNS_ON if the original process kept running, TAKEN_OVER if the secondary took
+         * over, and BOOTS if the VM was restarted.
          */
         private Outcome outcome(ReplicaId currentReplicaId) {
             return initialReplicaId.filter(currentReplicaId::equals).isPresent()
@@ -171,8 +169,8 @@ public record Drill(
                     "A drill requires a server that is up. %s".formatted(node.explanation()));
         }
         if (cluster.view().disarmPeriod().isPresent()) {
-            // VMs would lose their second copies, which are not replaced while failover is
-            // disarmed.
+            // While automatic failover is disarmed (disabled), the cluster would not replace the
+            // mirrors and secondaries that VMs lose in the drill.
             return Optional.of(
                     "Cannot run a drill while %s"
                             .formatted(cluster.view().disarmPeriod().get().describe()));
@@ -202,7 +200,6 @@ public record Drill(
                                                         vmForecast.explanation())));
     }
 
-    /** Returns the initial state of a drill, given all VMs of the cluster. */
     public static Drill start(Forecast forecast, Collection<Present> vms, Instant at) {
         return new Drill(
                 forecast.server(),
@@ -262,7 +259,10 @@ public record Drill(
                 && fenced.proof().kind() == FencingProof.Kind.AGENT;
     }
 
-    /** Records a VM's outcome once the VM has recovered, or at the final check in any case. */
+    /**
+     * Records a VM's outcome as soon as the VM has recovered. If the VM does not recover, the final
+     * check records its outcome.
+     */
     private VmResult measureIfSettled(VmResult vmResult, ObservedCluster cluster, boolean isFinalCheck) {
         return findVm(vmResult.forecast().vm(), cluster.vms())
                 .filter(vmState -> vmResult.measurement().isEmpty() && vmState.vm().shouldRun())
@@ -272,7 +272,8 @@ public record Drill(
     }
 
     /**
-     * Returns whether the VMs behaved as forecast and the server has rejoined or may still rejoin.
+     * Returns whether the VMs behaved as forecast. The result is always false if the drill ended
+     * without the server rejoining.
      */
     public boolean matchesForecast() {
         return stage != Stage.AWAY && vmsMatchedForecast();

@@ -44,6 +44,7 @@ public final class DrillPreconditions {
                                 : Optional.empty());
     }
 
+    /** Predicts what would happen to the VMs if the server failed. */
     public static Forecast forecast(ServerName server, ObservedCluster cluster, Instant now) {
         return FailureForecaster.forecast(requireNode(server, cluster), cluster, now);
     }

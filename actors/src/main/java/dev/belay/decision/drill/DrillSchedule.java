@@ -8,15 +8,17 @@ import java.time.Instant;
 import java.util.Comparator;
 import java.util.Optional;
 
-/** Decides when a monthly failover drill starts, and which node starts it. */
+/**
+ * Decides when a monthly failover drill starts, and which node starts it. A drill simulates a
+ * failure by isolating one server from the cluster.
+ */
 public final class DrillSchedule {
     private DrillSchedule() {}
 
     /**
      * Returns the server that this node should isolate now, if any. No drill starts during a
-     * software update or while automatic failover is disabled. All nodes must also be online,
+     * software update or while automatic failover is disarmed. All nodes must also be online,
      * healthy and out of maintenance, and their clocks must be correct.
-     *
      * @param isUpdating whether the nodes run different versions
      */
     public static Optional<ServerName> serverToIsolate(

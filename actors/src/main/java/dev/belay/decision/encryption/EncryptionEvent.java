@@ -6,7 +6,10 @@ import dev.belay.model.ServerName;
 import dev.belay.model.WireName;
 import java.time.Instant;
 
-/** A change to the encryption of traffic between nodes. These events are stored permanently. */
+/**
+ * A change to the encryption of traffic between nodes. These events are stored permanently, so
+ * their format must stay compatible.
+ */
 public sealed interface EncryptionEvent extends JournalEvent {
     @WireName("EncryptionChosen")
     record EncryptionConfigured(Instant at, @WireName("on") boolean enabled)

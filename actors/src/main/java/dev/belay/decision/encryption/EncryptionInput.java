@@ -11,8 +11,8 @@ public sealed interface EncryptionInput {
     record SetEnabled(@WireName("on") boolean enabled) implements EncryptionInput {}
 
     /**
-     * Disables encryption and removes the public key of an offline node that has lost its private
-     * key. The other nodes then send plaintext to that node.
+     * Recovers from an offline node's loss of its private key: encryption is disabled, and the
+     * node's public key is removed. The other nodes then send plaintext to that node.
      */
     record ForgetKey(ServerName node) implements EncryptionInput {}
 
@@ -30,9 +30,9 @@ public sealed interface EncryptionInput {
     record PublishKey(NodeKey key) implements EncryptionInput {}
 
     /**
-     * Registers the key of a joining node. The join request travels in plaintext, so only the first
-     * key is accepted. Otherwise an eavesdropper could replay the request with a different key.
-     *
+     * Registers the key of a joining node. Only the first key for each node is accepted, because
+     * the join request travels in plaintext and an eavesdropper could replay it with a different
+     * key.
      * @param address the node's address on the cluster network
      * @param key the public key
      */

@@ -20,9 +20,12 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * The pure state machine that turns cluster encryption on and off, node by node. No node ever sends
- * traffic that another would reject: plaintext ports close only after all nodes encrypt, and nodes
- * return to plaintext only after all ports have reopened.
+ * The pure state machine that turns cluster encryption on and off, node by node.
+ *
+ * <p>No node ever sends traffic that another node would reject. Plaintext ports close only after
+ * all nodes encrypt. Nodes return to plaintext only after all those ports have reopened.
+ *
+ * <p>A request to renew a node's key stays pending until the node publishes its next key.
  */
 public final class EncryptionStateMachine {
     private static final Pattern KEY_PATTERN = Pattern.compile("[A-Za-z0-9+/]{43}=");
@@ -68,7 +71,8 @@ public final class EncryptionStateMachine {
                             : conflict(
                                     "%1$s has already joined with a different key. If that was this machine, remove it with 'belay server remove %1$s' and join again under a new name"
                                             .formatted(node));
-            // A joining node starts in the mode that the cluster has already reached.
+            // If the cluster is already fully encrypted, a joining node starts out encrypting, with
+            // its plaintext ports closed.
             case EncryptionInput.Admit(var node, var address, var key) ->
                     publishKey(
                             state,
@@ -89,8 +93,8 @@ public final class EncryptionStateMachine {
     }
 
     /**
-     * Rejects invalid and duplicate keys. A key identifies its node, so two nodes with the same key
-     * would displace each other.
+     * Rejects invalid and duplicate keys. WireGuard identifies a peer by its key, so it could not
+     * distinguish two nodes that have the same key.
      */
     private static Decision<EncryptionEvent, Void> publishKey(
             EncryptionState state, Instant at, NodeKey nodeKey) {

@@ -1,4 +1,4 @@
-/** Rules for encrypting cluster traffic. Also contains the stored public keys of the nodes. */
+/** The rules and stored state for encrypting cluster traffic. */
 @NullMarked
 package dev.belay.decision.encryption;
 

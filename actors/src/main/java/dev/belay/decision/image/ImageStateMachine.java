@@ -14,7 +14,7 @@ import java.time.Instant;
 import java.util.stream.Stream;
 
 /**
- * The pure state machine for the cluster's list of images. The content behind an image name never
+ * The pure state machine for the cluster's list of disk images and ISOs. An image's content never
  * changes while the image exists.
  */
 public final class ImageStateMachine {

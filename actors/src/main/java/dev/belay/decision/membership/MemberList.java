@@ -9,13 +9,12 @@ import java.util.Optional;
 /**
  * The cluster's nodes, and which of them should be Raft voters. Only clusters that were created
  * with {@code belay init} use this list. It is empty if the nodes are configured statically.
- *
- * @param version the number of events applied, so a higher value identifies the newer copy
- * @param nodes in the order in which they joined
+ * @param version the number of events applied; a newer list has a higher version
+ * @param nodes the nodes, in the order in which they joined
  * @param raftIdsIssued how many Raft IDs have ever been issued; used to make new IDs unique
  * @param maxVoters 3 or 5: the number of voters once there are enough nodes
- * @param formerNames the names of removed nodes. They are never reused, because a new node's
- *     reports would be trusted as statements about the old node's VMs.
+ * @param formerNames the names of removed nodes. A name is never reused, because the cluster would
+ * apply the new node's reports to the old node's VMs.
  */
 public record MemberList(
         @WireName("changes") long version,
@@ -35,8 +34,7 @@ public record MemberList(
     }
 
     /**
-     * One node.
-     *
+     * A node of the cluster.
      * @param witness whether the node runs no VMs
      * @param address the node's address on the cluster network
      * @param raftId a Raft ID that no other node has ever had, or empty if the node should not vote
@@ -62,6 +60,7 @@ public record MemberList(
     public record Invitation(
             @WireName("hash") String tokenHash, @WireName("end") Instant expiresAt, Optional<ServerName> usedBy) {}
 
+    /** Returns whether {@code belay init} has created the cluster. */
     public boolean isFounded() {
         return !nodes.isEmpty();
     }

@@ -9,8 +9,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A change to the {@link MemberList}. These events are stored permanently. Where an event has a
- * {@code nodes} list, that is the complete membership after the change.
+ * A change to the {@link MemberList}. These events are stored permanently. In each event, {@code
+ * nodes} is the complete membership after the change, and {@code raftIdsIssued} counts the Raft
+ * peer IDs that have been assigned so far.
  */
 public sealed interface MembershipEvent extends JournalEvent {
     record ClusterFounded(Instant at, Member founder) implements MembershipEvent {}

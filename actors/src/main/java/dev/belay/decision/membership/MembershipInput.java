@@ -8,8 +8,8 @@ import java.util.Optional;
 /** A request to change the cluster's {@link MemberList}. */
 public sealed interface MembershipInput {
     /**
-     * Creates the member list. The first node repeats this request until that node appears in the
-     * list.
+     * Creates the member list. The founding node repeats this request until it is listed as a
+     * member.
      */
     @WireName("Establish")
     record CreateCluster(Member founder) implements MembershipInput {}

@@ -23,8 +23,11 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The pure state machine for cluster membership. A single event both consumes a join token and adds
- * the node.
+ * The pure state machine for cluster membership. Each join token is stored as an {@code
+ * Invitation}. A single event both consumes the token and adds the node.
+ *
+ * <p>A request to remove or replace a node may carry a {@code removalBlocker}, which explains why
+ * that node cannot be removed.
  */
 public final class MembershipStateMachine {
     public static final Duration TOKEN_LIFETIME = Duration.ofHours(1);
@@ -91,8 +94,9 @@ public final class MembershipStateMachine {
                 members.invitations().stream()
                         .filter(invitation -> invitation.tokenHash().equals(request.tokenHash()))
                         .findFirst();
-        // Accept a retry, because the reply may have been lost. A repeated request after the token
-        // has expired is not a retry: it comes from a node that has lost its data.
+        // Accept a repeated request while the token is valid, because the first reply may have been
+        // lost. After the token has expired, a repeated request means that the node has lost its
+        // data.
         if (storedToken.isPresent()
                 && storedToken.get().usedBy().equals(Optional.of(request.name()))
                 && storedToken.get().expiresAt().isAfter(at)) {

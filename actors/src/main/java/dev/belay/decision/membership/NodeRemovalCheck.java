@@ -22,7 +22,8 @@ public record NodeRemovalCheck(
         ServerState state,
         boolean mayBeRunningVms) {
     /**
-     * Returns the reason why the node cannot leave yet, with a remedy, or empty if it can leave.
+     * Returns why the node cannot be removed yet and how to fix that, or empty if it can be
+     * removed.
      */
     public Optional<String> refusalReason(Collection<Present> vmStates) {
         if (isOnlyVoter) {

@@ -9,14 +9,18 @@ import java.util.List;
 
 /**
  * Selects the Raft voters. A cluster of one or two nodes has a single voter, because two voters
- * could not break a tie. A larger cluster has three, or five if the operator asks for it and there
- * are enough nodes. If such a cluster has witnesses (nodes that run no VMs), the first witness is
- * always a voter. Current voters are kept where possible.
+ * would lose their majority if either failed. A larger cluster has three voters, or five if the
+ * operator requests five and there are enough nodes. If there are several voters, the first witness
+ * is always among them. Current voters are kept where possible.
  */
 final class VoterSelection {
     static final int DEFAULT_VOTER_COUNT = 3;
 
-    /** The members with their new Raft IDs, and the total number of IDs ever issued. */
+    /**
+     * The result of a selection.
+     * @param nodes the updated members; only voters have a Raft ID
+     * @param raftIdsIssued the total number of Raft IDs ever issued
+     */
     record Assignment(List<Member> nodes, long raftIdsIssued) {}
 
     private VoterSelection() {}

@@ -6,10 +6,11 @@ import java.time.Duration;
  * Chooses the delay between the periodic checkpoints of a lockstep VM. A checkpoint pauses the
  * guest while its state is copied from the primary to the secondary.
  *
- * <p>If only one of the two has produced a packet, that packet is held until the next checkpoint.
- * The VM's latency budget limits how long a packet may be held, so the delay normally equals the
- * budget. A shorter delay would only add overhead. The delay exceeds the budget only if the guest
- * would otherwise be paused more than half of the time.
+ * <p>A network packet that only one of these replicas has produced is held until the next
+ * checkpoint, which may take the whole delay. The VM's latency budget is the longest time that a
+ * packet should be held. The delay normally equals this budget, because a shorter delay would only
+ * add overhead. The delay exceeds the budget only if the guest would otherwise be paused more than
+ * half of the time.
  */
 public final class CheckpointDelayPolicy {
     public static final int MIN_SAMPLE_SIZE = 4;
@@ -28,7 +29,6 @@ public final class CheckpointDelayPolicy {
      */
     public record Sample(int checkpoints, int onDemandCheckpoints, Duration typicalPause) {}
 
-    /** The allowed range of the delay. */
     public record Bounds(Duration shortest, Duration longest) {
         public Bounds {
             if (shortest.compareTo(longest) > 0 || !shortest.isPositive()) {

@@ -22,8 +22,9 @@ public record PeerSilenceDetector(
     }
 
     /**
-     * Checks whether the peer has timed out. The timeout restarts after a long gap between checks,
-     * because this process was stalled and heartbeats may still be queued.
+     * Checks whether the peer has timed out. The timeout starts over after a long gap between
+     * checks. Such a gap means that this process was stalled, and may not yet have read heartbeats
+     * that arrived in time.
      */
     public CheckResult check(Duration now, Duration timeout) {
         if (now.minus(lastCheckAt).compareTo(timeout.dividedBy(2)) > 0) {

@@ -13,14 +13,15 @@ import dev.belay.model.spec.VmSpec;
 import java.util.List;
 
 /**
- * A side effect of a replica's state machine. A replica is one VM's process on one server. Most
- * commands go to the hypervisor, which replies with a {@link ReplicaInput}. Reports go to the VM's
- * entity (the cluster-wide actor that manages the VM).
+ * A side effect of a replica's state machine. A replica is one VM's process on one server, and each
+ * new replica has a higher number, its epoch. Most commands go to the hypervisor, which replies
+ * with a {@link ReplicaInput}. Reports go to the VM's entity (the cluster-wide actor that manages
+ * the VM).
  */
 public sealed interface ReplicaCommand {
     /**
-     * Durably records that only higher epochs may start on this server from now on. The write
-     * completes before any later command runs.
+     * Durably records that only replicas with an epoch above {@code epochFloor} may start on this
+     * server. The write completes before any later command runs.
      */
     record PersistEpochFloor(Epoch epochFloor) implements ReplicaCommand {}
 
@@ -51,8 +52,8 @@ public sealed interface ReplicaCommand {
             implements ReplicaCommand {}
 
     /**
-     * Continues without the peer (the loser). The reply is {@code WentSolo} or {@code
-     * GoSoloFailed}.
+     * Continues without the peer, which is the {@code loser} of the failover. The reply is {@code
+     * WentSolo} or {@code GoSoloFailed}.
      */
     record GoSolo(ReplicaId replicaId, ReplicaId loser) implements ReplicaCommand {}
 
@@ -75,7 +76,10 @@ public sealed interface ReplicaCommand {
         }
     }
 
-    /** Takes a lockstep checkpoint now. The entity receives {@code HandOver} even if that fails. */
+    /**
+     * Takes a lockstep checkpoint before a planned handover to the secondary. The entity receives
+     * {@code HandOver} even if the checkpoint fails.
+     */
     record TakeCheckpoint(ReplicaId replicaId, ReplicaId secondary, boolean userRequested)
             implements ReplicaCommand {}
 
@@ -83,8 +87,8 @@ public sealed interface ReplicaCommand {
     record RecordLockstep(ReplicaId replicaId, ReplicaId peer) implements ReplicaCommand {}
 
     /**
-     * Terminates this replica and all older ones. The reply is {@code StopCompleted} or {@code
-     * StopFailed}.
+     * Terminates this replica and the VM's replicas with lower epochs. The reply is {@code
+     * StopCompleted} or {@code StopFailed}.
      */
     record Terminate(ReplicaId replicaId, boolean kill) implements ReplicaCommand {}
 

@@ -16,19 +16,22 @@ import java.util.Optional;
 /**
  * State transitions for a replica (a VM's process on one server) whose local disks have become
  * outdated. The guest first borrows its mirror's disks, that is, uses them over the network. It
- * then migrates to the mirror's server (the lender). Neither step can be undone: the local disks
- * stay outdated, and a migrated guest never resumes here.
+ * then migrates to the mirror's server (the disk lender). Neither step can be undone: the local
+ * disks stay outdated, and a migrated guest never resumes here.
  */
 final class ReplicaDiskBorrowing {
     private ReplicaDiskBorrowing() {}
 
+    /**
+     * Starts or retries the switch to the mirror's disks. In the {@code BorrowingDisks} role, an
+     * attempt count of zero means that the switch is complete.
+     */
     static Transition<ReplicaState, ReplicaCommand> borrowDisks(
             ReplicaState state, Running running, ReplicaId mirror) {
         return switch (running.role()) {
             case Primary(var secondary) when secondary.equals(mirror) ->
                     startBorrowingDisks(state, running, mirror, 1);
-            // The node process has restarted, so the sync may have completed although the role is
-            // still Syncing.
+            // After a node restart, the role is Syncing even if the sync has completed.
             case Syncing(var secondary, var inProgress)
                     when secondary.equals(mirror) && !inProgress ->
                     startBorrowingDisks(state, running, mirror, 1);
@@ -40,7 +43,8 @@ final class ReplicaDiskBorrowing {
             case MigratingToDiskLender(var diskLender, var hasGuestMigrated) when diskLender.equals(mirror) ->
                     hasGuestMigrated
                             ? onGuestMigrated(state, running, diskLender)
-                            // Borrow makes the hypervisor abort the migration and report the abort.
+                            // During a migration, BorrowDisks makes the hypervisor abort the
+                            // migration and report that it failed.
                             : Transition.of(
                                     state, new ReplicaCommand.BorrowDisks(running.replicaId(), mirror));
             default -> Transition.of(state);
@@ -55,8 +59,8 @@ final class ReplicaDiskBorrowing {
     }
 
     /**
-     * Completes the switch to the mirror's disks. This clears the recorded problem, because the
-     * local disks are no longer used.
+     * Completes the switch to the mirror's disks. The local disks are then no longer used, so the
+     * recorded problem is cleared.
      */
     static Transition<ReplicaState, ReplicaCommand> onDisksBorrowed(
             ReplicaState state, Running running, ReplicaId mirror) {
@@ -83,7 +87,7 @@ final class ReplicaDiskBorrowing {
                 && inProgress;
     }
 
-    // ---- Migration to the lender
+    // ---- Migration to the disk lender
 
     static Transition<ReplicaState, ReplicaCommand> migrateToDiskLender(
             ReplicaState state, Running running, VmAction.StartSync command) {
@@ -112,8 +116,8 @@ final class ReplicaDiskBorrowing {
     }
 
     /**
-     * Returns to borrowing after a failed migration, or kills the replica if the guest cannot
-     * resume.
+     * Continues on the borrowed disks after a failed migration, or kills the replica if the guest
+     * cannot resume.
      */
     static Transition<ReplicaState, ReplicaCommand> onMigrationFailed(
             ReplicaState state, Running running, ReplicaInput.SyncFailed failure) {
@@ -127,7 +131,7 @@ final class ReplicaDiskBorrowing {
     }
 
     /**
-     * Reports that the local replica, as the lender, failed to prepare for the incoming guest. It
+     * Runs on the disk lender. Reports that it could not prepare for the incoming guest. The lender
      * keeps serving the disks.
      */
     static Transition<ReplicaState, ReplicaCommand> onDiskLenderPrepareFailed(

@@ -36,7 +36,7 @@ public sealed interface ReplicaInput {
     /** The replica has started, and the guest's CPUs are running. */
     record Started(ReplicaId replicaId, long durationMs, String detail) implements ReplicaInput {}
 
-    /** The secondary waits for its primary at this address. */
+    /** The secondary is listening at {@code address} for its primary. */
     record SecondaryPrepared(ReplicaId replicaId, ReplicaId primary, PairAddress address)
             implements ReplicaInput {}
 
@@ -63,7 +63,10 @@ public sealed interface ReplicaInput {
     record SyncFailed(ReplicaId replicaId, ReplicaId secondary, String reason, boolean rolledBack)
             implements ReplicaInput {}
 
-    /** The replica now runs standalone, without its former peer (the loser). */
+    /**
+     * The replica has left its pair and now runs standalone.
+     * @param loser the former peer, which must not continue
+     */
     record WentSolo(ReplicaId replicaId, ReplicaId loser, List<Timing> timings)
             implements ReplicaInput {
         public WentSolo {
@@ -76,6 +79,7 @@ public sealed interface ReplicaInput {
     /** The guest has switched from its outdated local disks to the mirror's disks. */
     record DisksBorrowed(ReplicaId replicaId, ReplicaId mirror) implements ReplicaInput {}
 
+    /** The guest could not switch to the mirror's disks. */
     record DiskBorrowingFailed(ReplicaId replicaId, ReplicaId mirror, String reason)
             implements ReplicaInput {}
 
@@ -91,10 +95,10 @@ public sealed interface ReplicaInput {
             implements ReplicaInput {}
 
     /**
-     * The hypervisor has terminated all of the VM's processes up to and including this epoch.
-     *
+     * The hypervisor has terminated all of the VM's processes up to and including the epoch of
+     * {@code replicaId}.
      * @param killReason a message for users, present if the guest ignored a shutdown request and
-     *     was killed
+     * was killed
      */
     record StopCompleted(ReplicaId replicaId, Optional<String> killReason) implements ReplicaInput {
         public StopCompleted(ReplicaId replicaId) {
@@ -105,7 +109,6 @@ public sealed interface ReplicaInput {
     /** The stop failed, so a process of this or an earlier epoch may still be running. */
     record StopFailed(ReplicaId replicaId, String reason) implements ReplicaInput {}
 
-    /** The replica's process has exited. */
     record Exited(ReplicaId replicaId, Cause cause, String detail) implements ReplicaInput {}
 
     /**

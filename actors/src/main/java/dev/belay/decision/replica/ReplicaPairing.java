@@ -26,10 +26,10 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * State transitions for pairing a running replica (one VM's process on one server) with a peer on
- * another server, and for leaving the pair. Commands come from the VM's entity (the cluster-wide
- * actor that manages the VM). To go solo is to continue without the peer, which is then called the
- * loser.
+ * State transitions for pairing a running replica with a peer on another server, and for leaving the
+ * pair. The VM's entity (its event-sourced actor) sends the commands and queries the replica's state.
+ * To go solo is to continue without the peer, which is then called the loser.
+ * {@link ReplicaDiskBorrowing} handles a replica that runs on its peer's disks.
  *
  * <pre>
  *  Alone --sync--> Syncing --SyncCompleted--> Primary     Secondary
@@ -39,10 +39,13 @@ import java.util.Optional;
  *   +--------------- WentSolo --------------- GoingSolo <-----+
  * </pre>
  *
- * <p>A replica syncs each secondary at most once, even across node restarts. To ensure this, it
- * raises the persisted epoch floor (the highest epoch already used on this server) to the
- * secondary's epoch. A delayed command therefore never restarts an abandoned sync. A replica leaves
- * its peer only if the command refers to that peer or to a newer peer.
+ * <p>A replica syncs each secondary at most once, even across node restarts, so that a delayed
+ * command never restarts an abandoned sync. To enforce this, the server persists an epoch floor: the
+ * highest epoch that it has used. A sync starts only if the secondary's epoch is above the floor, and
+ * then raises the floor to that epoch.
+ *
+ * <p>A replica leaves its peer only if the command refers to that peer or to a newer peer.
+ *
  */
 public final class ReplicaPairing {
     /**
@@ -55,14 +58,15 @@ public final class ReplicaPairing {
 
     // ---- Secondary side
 
-    /** Handles a repeated prepare command for a secondary that is already running. */
+    /** Handles a prepare command for a secondary that is already running. */
     static Transition<ReplicaState, ReplicaCommand> onRepeatedPrepare(
             ReplicaState state, Running running, Prepare command) {
         if (!(running.role() instanceof Secondary(var primary, var address))
                 || !primary.equals(command.primary())) {
             return Transition.of(state);
         }
-        // The secondary may have been prepared for a different purpose.
+        // Report the stored address if it was prepared for the same purpose (such as mirroring or
+        // migration). Otherwise, the hypervisor must prepare the secondary again.
         return Transition.of(
                 state,
                 address.filter(preparedAddress -> preparedAddress.purpose() == command.purpose())
@@ -91,7 +95,8 @@ public final class ReplicaPairing {
     }
 
     /**
-     * Always asks the hypervisor, because the node process may have restarted since the sync began.
+     * Asks the hypervisor to wait for the sync. A repeated command is forwarded too, because the
+     * node process may have restarted since the sync began.
      */
     static Transition<ReplicaState, ReplicaCommand> awaitSync(
             ReplicaState state, Running running, VmAction.AwaitSync command) {
@@ -147,7 +152,8 @@ public final class ReplicaPairing {
                             new NotifyEntity(
                                     new VmInput.SyncCompleted(
                                             running.replicaId(), secondary, List.of())));
-            // A newer secondary implies that the current secondary has been abandoned.
+            // A command to sync a newer secondary implies that the entity has abandoned the current
+            // secondary.
             case Syncing s when secondary.epoch().isAfter(s.secondary().epoch()) ->
                     startGoingSolo(state, running, s.secondary(), 1);
             case Primary s when secondary.epoch().isAfter(s.secondary().epoch()) ->
@@ -310,7 +316,6 @@ public final class ReplicaPairing {
         return running.role() instanceof GoingSolo s && s.loser().equals(loser);
     }
 
-    /** Returns the replica as standalone, and clears any problem that concerned the pair. */
     private static Running withoutPeer(Running running) {
         return running.withRole(new Alone())
                 .withProblem(running.problem().filter(report -> !isPairProblem(report)));
@@ -319,13 +324,14 @@ public final class ReplicaPairing {
     // ---- Problems
 
     /**
-     * Reports a problem and stores it for later queries. A stored guest problem takes precedence
-     * over a new pair problem.
+     * Reports a problem and stores it for later queries. A problem with the pair never replaces a
+     * stored problem with the guest.
      */
     static Transition<ReplicaState, ReplicaCommand> onProblem(
             ReplicaState state, Running running, VmInput report) {
         if (report instanceof VmInput.DiskStalled) {
-            // Not stored, because the disk may respond again before the entity's next query.
+            // Do not store this problem, because the disk may respond again before the entity's
+            // next query.
             return Transition.of(state, new NotifyEntity(report));
         }
         if (!isPairProblem(report)) {
@@ -346,7 +352,6 @@ public final class ReplicaPairing {
         return report instanceof VmInput.PairNotification;
     }
 
-    /** Returns the peer, or empty if the replica is alone or going solo. */
     public static Optional<ReplicaId> peerOf(PairRole role) {
         return switch (role) {
             case Alone _, GoingSolo _ -> Optional.empty();

@@ -10,9 +10,8 @@ import java.util.Optional;
 
 /**
  * The state of a replica, which is one VM's process on one server. The VM's entity (the
- * cluster-wide actor that manages the VM) authorizes each start with a {@link ReplicaId}. Each run
- * right has a higher epoch than the previous one.
- *
+ * cluster-wide actor that manages the VM) authorizes each start and assigns it a {@link ReplicaId}.
+ * Each replica has a higher epoch than the previous one.
  * @param epochFloor a persisted limit: only higher epochs may start on this server
  * @param phase the lifecycle phase of the newest replica
  */
@@ -52,9 +51,7 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The local replica and its peer.
-     *
-     * @param isPrimary whether the local replica is the primary. A secondary learns that lockstep
-     *     has begun only when it receives a message from its primary.
+     * @param isPrimary whether the local replica is the primary
      */
     public record ActivePair(ReplicaId local, ReplicaId peer, boolean isPrimary) {}
 
@@ -98,9 +95,9 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The replica is syncing its secondary.
-     *
-     * @param inProgress false if the sync failed without a rollback, or was discovered at node
-     *     startup. In those cases, the sync's status must be queried from the hypervisor.
+     * @param inProgress whether this node process is driving the sync. The flag is false if the
+     * sync began before the node restarted, or if the sync failed and was not rolled back. In both
+     * cases, the sync's status must be queried from the hypervisor.
      */
     public record Syncing(ReplicaId secondary, boolean inProgress) implements PairRole {}
 
@@ -109,36 +106,34 @@ public record ReplicaState(VmName vm, Epoch epochFloor, Phase phase) {
 
     /**
      * The replica waits for its primary or is in sync with it. Its output never reaches clients.
-     *
-     * @param address where it listens for the primary, or empty if the node process has restarted
-     *     since
+     * @param address where it listens for the primary, or empty after a restart of the node process
      */
     public record Secondary(ReplicaId primary, Optional<PairAddress> address) implements PairRole {}
 
     /**
      * The pair has split, and this replica is switching to standalone operation.
-     *
-     * @param loser the former peer
-     * @param inProgress false if the switch was not possible yet, in which case the next command
-     *     retries it
+     * @param loser the former peer, which was not chosen to continue
+     * @param inProgress whether the switch is under way. After a failure, the next command retries
+     * it.
      */
     public record GoingSolo(ReplicaId loser, int attempts, boolean inProgress) implements PairRole {}
 
     /**
-     * The guest uses (borrows) the mirror's disks because the local disks are outdated.
-     *
-     * @param attempts the attempts to switch to those disks, or zero once the switch has succeeded
+     * The guest uses (borrows) the disk copies on the mirror's server, because the local copies are
+     * outdated.
+     * @param attempts the number of attempts to switch to the mirror's copies, or zero once the
+     * switch has succeeded
      * @param inProgress whether the switch is under way. After a failure, the next command retries
-     *     it.
+     * it.
      */
     public record BorrowingDisks(ReplicaId mirror, int attempts, boolean inProgress)
             implements PairRole {}
 
     /**
-     * The guest is migrating to the mirror whose disks it borrows (the lender).
-     *
-     * @param guestTransferred whether the lender has received the complete guest. If so, the guest must never
-     *     resume on this server.
+     * The guest is migrating to the disk lender, which is the mirror whose disks the guest is
+     * using.
+     * @param guestTransferred whether the mirror has received the complete guest. If so, the guest
+     * must never resume on this server.
      */
     public record MigratingToDiskLender(ReplicaId diskLender, boolean guestTransferred) implements PairRole {}
 

@@ -25,8 +25,8 @@ import java.util.function.Function;
 
 /**
  * The pure state machine for a replica, which is one VM's process on one server. It executes the
- * commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a {@link
- * ReplicaId} with a higher epoch than the previous start.
+ * commands of the VM's entity (the cluster-wide actor that manages the VM). Each start has a
+ * {@link ReplicaId} with a higher epoch than the previous start.
  *
  * <pre>
  *                     +-- StartFailed --> CleaningUp --StopCompleted--+
@@ -41,12 +41,14 @@ import java.util.function.Function;
  * <p>The epoch floor is the highest epoch that this server has started or rejected. It is persisted
  * before the hypervisor is called, so an epoch starts at most once, even across node restarts
  * (safety.md 19). A replica is reported as not running only when all its processes have exited and
- * the floor prevents it from starting again (safety.md 6). {@link ReplicaPairing} handles the
+ * the epoch floor prevents it from starting again (safety.md 6). {@link ReplicaPairing} handles the
  * interaction with a peer on another server.
+ *
  */
 public final class ReplicaStateMachine {
     private ReplicaStateMachine() {}
 
+    /** Returns the next state and the commands that this server must execute. */
     public static Transition<ReplicaState, ReplicaCommand> decide(
             ReplicaState state, ReplicaContext context, ReplicaInput input) {
         return switch (input) {
@@ -122,7 +124,10 @@ public final class ReplicaStateMachine {
         };
     }
 
-    /** Commands are idempotent, because the entity resends each command until it gets a reply. */
+    /**
+     * Handles a command from the entity. These commands are idempotent, because the entity resends
+     * each of them until it gets a reply.
+     */
     private static Transition<ReplicaState, ReplicaCommand> onCommand(
             ReplicaState state, ReplicaContext context, VmAction.ReplicaCommand command) {
         var replicaId = command.replicaId();
@@ -193,8 +198,8 @@ public final class ReplicaStateMachine {
                                     Transition.of(
                                             state,
                                             new ReplicaCommand.InsertIsos(replicaId, drives)));
-            // No state check is needed here. The hypervisor checks for lockstep, and the entity
-            // receives HandOver in any case.
+            // No state check is needed here, because the hypervisor itself checks that the replica
+            // is in lockstep. The entity gets a reply even if the checkpoint fails.
             case VmAction.ForceCheckpoint(_, var secondary, var userRequested) ->
                     Transition.of(
                             state,
@@ -203,8 +208,8 @@ public final class ReplicaStateMachine {
     }
 
     /**
-     * Calls the handler if the replica is running. Otherwise no reply is needed, because the entity
-     * detects an exit by polling.
+     * Calls the handler if the replica is running, and otherwise ignores the command. The entity
+     * finds out by polling that the replica is not running.
      */
     private static Transition<ReplicaState, ReplicaCommand> ifRunning(
             ReplicaState state,
@@ -234,8 +239,8 @@ public final class ReplicaStateMachine {
             case CleaningUp phase when phase.replicaId().equals(replicaId) -> retryCleanup(state, phase);
             case Terminated phase when phase.replicaId().equals(replicaId) ->
                     Transition.of(state, new NotifyEntity(phase.report()));
-            // Send ReplicaGone only in these two phases, because they have no process left. A QEMU
-            // process that is being killed still counts as running.
+            // Send ReplicaGone only in these two phases, which have no process left. In any other
+            // phase, a QEMU process may still be alive.
             case Absent _, Terminated _ when !replicaId.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(
                             state,
@@ -250,8 +255,8 @@ public final class ReplicaStateMachine {
             case Absent _, Running _, Terminated _, Stopping _, CleaningUp _
                     when !replicaId.epoch().isAfter(state.epochFloor()) ->
                     Transition.of(state);
-            // Only one operation runs at a time. The entity resends its command until it gets a
-            // reply.
+            // Drop the command, because only one operation runs at a time. The entity resends it
+            // until it gets a reply.
             case Starting _ -> Transition.of(state);
             case Stopping phase when phase.inProgress() -> Transition.of(state);
             case CleaningUp phase when phase.inProgress() -> Transition.of(state);
@@ -347,8 +352,8 @@ public final class ReplicaStateMachine {
     }
 
     /**
-     * Kills any leftover processes first, because reporting a failed start guarantees that nothing
-     * is running.
+     * Kills any leftover processes before the failure is reported, because the entity takes that
+     * report as proof that nothing is running.
      */
     private static Transition<ReplicaState, ReplicaCommand> cleanUp(
             ReplicaState state, ReplicaInput.StartFailed failure) {
@@ -382,7 +387,8 @@ public final class ReplicaStateMachine {
                             replicaId,
                             state.withPhase(new Starting(phase.replicaId(), Optional.of(command))),
                             new ReplicaCommand.CancelCopy(phase.replicaId()));
-            // A newer replica is starting, and its start terminates all older replicas.
+            // No action is needed, because a replica with a higher epoch is starting, and its start
+            // terminates all earlier replicas.
             case Starting _ -> Transition.of(state);
             case CleaningUp phase when !replicaId.epoch().isAfter(phase.replicaId().epoch()) ->
                     retryCleanup(state, phase);
@@ -451,7 +457,8 @@ public final class ReplicaStateMachine {
                     Transition.of(
                             state.withPhase(new Terminated(phase.replicaId(), phase.report())),
                             new NotifyEntity(phase.report()));
-            // The completed stop does not cover a replica that was started after it.
+            // Do not report the stop while a replica with the same or an older epoch is starting or
+            // running. That replica was started after the stop, so the stop did not terminate it.
             case Starting phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(state);
             case Running phase when !phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
@@ -508,7 +515,8 @@ public final class ReplicaStateMachine {
                     retryCleanup(state, phase);
             case Terminated phase when phase.replicaId().equals(replicaId) ->
                     Transition.of(state, new NotifyEntity(phase.report()));
-            // The newer epoch's start may still be stopping the older replica.
+            // Do not reply yet, because the newer replica's start may not have finished terminating
+            // this replica.
             case Starting phase when phase.replicaId().epoch().isAfter(replicaId.epoch()) ->
                     Transition.of(state);
             case Absent _, Starting _, Running _, Stopping _, CleaningUp _, Terminated _ ->

@@ -34,7 +34,6 @@ public record ComponentStateMachine(
         trackedComponents = List.copyOf(trackedComponents);
     }
 
-    /** Returns the initial state, with no components. */
     public static ComponentStateMachine withMaxRecoveryPolls(long maxRecoveryPolls) {
         return new ComponentStateMachine(List.of(), maxRecoveryPolls);
     }
@@ -65,9 +64,9 @@ public record ComponentStateMachine(
                         ? new TrackedComponent(reported, 0, goodPolls + 1, recentFailures)
                         : withReported(reading);
             }
-            // The health is unchanged. Still report a disk's new reading, because a low-space
-            // warning may have appeared or cleared. For other components, only the numbers in the
-            // reason text change.
+            // The health is unchanged, so keep the old reading. A healthy disk is the exception:
+            // its new reading is reported, because a low-space warning may have appeared or
+            // cleared.
             var nextReported = reading.kind() == Kind.DISK ? reading : reported;
             return reported.health() == Health.HEALTHY
                     ? afterHealthyPoll(nextReported)
@@ -80,7 +79,10 @@ public record ComponentStateMachine(
                     reading, 0, 0, becameUnhealthy ? recentFailures + 1 : recentFailures);
         }
 
-        /** Resets the failure count once the component has been healthy for long enough. */
+        /**
+         * Counts a healthy poll, and resets the failure count once the component has been healthy
+         * for long enough.
+         */
         private TrackedComponent afterHealthyPoll(Component nextReported) {
             return goodPolls + 1 < RECOVERY_POLLS << MAX_DOUBLINGS
                     ? new TrackedComponent(nextReported, 0, goodPolls + 1, recentFailures)

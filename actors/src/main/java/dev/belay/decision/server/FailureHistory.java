@@ -5,13 +5,12 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Tracks a server's recent failures, so that it can be quarantined if it fails repeatedly. This
- * record has no clock: external timers expire old failures and lift the quarantine.
- *
+ * Tracks a server's recent failures. A server that fails repeatedly is quarantined. This record has
+ * no clock: external timers expire old failures and lift the quarantine.
  * @param count the total number of failures
  * @param recent the sequence numbers (starting at 1) of the failures within {@link #WINDOW}, oldest
- *     first. At most {@link #QUARANTINE_THRESHOLD} are kept
- * @param quarantined whether the server is avoided for new VMs
+ * first. At most {@link #QUARANTINE_THRESHOLD} are kept
+ * @param quarantined whether VMs are placed on this server only as a last resort
  */
 public record FailureHistory(long count, List<Long> recent, boolean quarantined) {
     public static final int QUARANTINE_THRESHOLD = 3;

@@ -9,9 +9,8 @@ import dev.belay.model.Incarnation;
 public sealed interface IncarnationCommand {
     /**
      * Stores the incarnation on disk before any later command runs.
-     *
-     * @param cleanedUp whether all processes of the incarnation have been killed, and none will
-     *     start again
+     * @param cleanedUp true if all processes of the incarnation have been killed and cannot start
+     * again
      */
     record Persist(Incarnation incarnation, boolean cleanedUp) implements IncarnationCommand {}
 
@@ -24,7 +23,7 @@ public sealed interface IncarnationCommand {
     record Join(Incarnation lastIncarnation, boolean cleanedUp) implements IncarnationCommand {}
 
     /**
-     * Retries discovering the VMs that run on this server. The reply is {@link
+     * Tries again to discover the VMs that run on this server. The reply is {@link
      * IncarnationInput.Reattached}.
      */
     record Reattach() implements IncarnationCommand {}

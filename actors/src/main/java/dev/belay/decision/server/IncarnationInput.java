@@ -20,10 +20,9 @@ public sealed interface IncarnationInput {
     /**
      * A command from the server's entity to terminate all processes of incarnations up to and
      * including {@code upTo}.
-     *
-     * @param fenced whether that incarnation was fenced. If not, a node that is still running as
-     *     that incarnation may ignore the command, because the entity has not received its join
-     *     request yet
+     * @param fenced whether {@code upTo} was fenced. If this flag is false and the node is running
+     * as {@code upTo}, the command is stale: the entity sent it before receiving the node's join
+     * request. The node may then skip the cleanup.
      */
     record CleanUp(Incarnation upTo, boolean fenced) implements IncarnationInput {}
 
@@ -36,7 +35,10 @@ public sealed interface IncarnationInput {
     /** The quorum refused to renew this incarnation's lease. */
     record LeaseRefused(Incarnation incarnation) implements IncarnationInput {}
 
-    /** The operating system is shutting down, and all VMs that could migrate have done so. */
+    /**
+     * The server should leave the cluster: its operating system is shutting down, and all VMs that
+     * could migrate have done so.
+     */
     record Leave() implements IncarnationInput {}
 
     /** The attempt to shut down the remaining guests has finished. */

@@ -12,19 +12,18 @@ public sealed interface IncarnationState {
 
     /**
      * The node is discovering which VMs its previous process left running.
-     *
      * @param rebooted whether the server has rebooted since it received its last incarnation. If
-     *     so, that incarnation has ended, and a late admission does not revive it.
+     * so, the server never uses that incarnation again, even if a delayed reply from the cluster
+     * confirms it.
      */
     record Reattaching(Incarnation lastIncarnation, boolean cleanedUp, boolean rebooted)
             implements IncarnationState {}
 
     /**
-     * The server is requesting admission.
-     *
-     * @param cleanedUp whether all processes of the last incarnation and of older ones have been
-     *     killed. The join request reports this to the cluster, so that incarnation must never be
-     *     used again.
+     * The server is requesting admission to the cluster.
+     * @param cleanedUp whether the VM processes of {@code lastIncarnation} and all earlier
+     * incarnations have been killed. Once a join request has reported the cleanup, {@code
+     * lastIncarnation} must never be used again.
      */
     record Joining(Incarnation lastIncarnation, boolean cleanedUp) implements IncarnationState {}
 
@@ -47,7 +46,7 @@ public sealed interface IncarnationState {
 
     /**
      * The server is killing all its VM processes.
-     *
+     * @param upTo the newest incarnation that the cleanup covers
      * @param inProgress false if the attempt failed and will be retried
      */
     record CleaningUp(Incarnation lastIncarnation, Incarnation upTo, boolean inProgress)

@@ -27,11 +27,12 @@ import dev.belay.model.Incarnation;
  *  Serving --Leave--> Leaving --GuestsShutDown--> FinalCleanup --CleanupCompleted--> Left
  * </pre>
  *
- * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. It is then
- * never reused, even across node restarts, because the cleanup is persisted before it is reported.
- * An incarnation from an earlier boot is not reused either. Otherwise the node would act as
- * admitted while the cluster waits for its next incarnation. Start commands are accepted only for
- * the current incarnation (safety.md 1, 11).
+ * <p>An incarnation is cleaned up when all its replicas (VM processes) have been killed. The node
+ * never reuses an incarnation that is cleaned up or dates from an earlier boot. Otherwise the node
+ * would consider itself admitted while the cluster waits for the next incarnation. The node
+ * persists each cleanup before reporting it, so that a restarted node cannot reuse the incarnation.
+ *
+ * <p>Start commands are accepted only for the current incarnation (safety.md 1, 11).
  */
 public final class IncarnationStateMachine {
     private IncarnationStateMachine() {}
@@ -53,9 +54,9 @@ public final class IncarnationStateMachine {
     }
 
     /**
-     * Returns whether to forward a command to the VM's replica. Stop commands are accepted for any
-     * incarnation, unless the server is reattaching, is cleaning up or has left. Other commands
-     * require the current incarnation, and are dropped when that incarnation is about to end.
+     * Returns whether to forward a command to the VM's replica. While the server is joining or
+     * serving, it accepts stop commands for any incarnation, and other commands only for the
+     * current incarnation. While the server is leaving, it accepts only stop commands.
      */
     public static boolean acceptsCommand(IncarnationState state, VmAction.ReplicaCommand command) {
         boolean isStop = command instanceof VmAction.StopReplica;
@@ -75,7 +76,10 @@ public final class IncarnationStateMachine {
         };
     }
 
-    /** The server announces its departure only after its last VM has stopped. */
+    /**
+     * Begins the shutdown. The server signs off (announces its departure to the cluster) only after
+     * its last VM has stopped.
+     */
     private static Transition<IncarnationState, IncarnationCommand> leave(IncarnationState state) {
         return switch (state) {
             case Serving(var lastIncarnation) ->
@@ -95,6 +99,7 @@ public final class IncarnationStateMachine {
         };
     }
 
+    /** Stops lease renewal with {@code HoldLease(NONE)}, and kills all replicas. */
     private static Transition<IncarnationState, IncarnationCommand> startFinalCleanup(
             Incarnation lastIncarnation) {
         return Transition.of(
@@ -128,8 +133,8 @@ public final class IncarnationStateMachine {
     private static Transition<IncarnationState, IncarnationCommand> whenInFinalCleanup(
             IncarnationState.FinalCleanup state, IncarnationInput input) {
         return switch (input) {
-            // Do not persist the cleanup if the server was never admitted. Its disks may belong to
-            // another cluster, and the next start must still check that.
+            // This server was never admitted, so do not persist the cleanup. The next start must
+            // clean up again, to check whether the server's disks belong to another cluster.
             case IncarnationInput.CleanupCompleted()
                     when state.lastIncarnation().equals(Incarnation.NONE) ->
                     signOff(state.lastIncarnation());
@@ -158,8 +163,8 @@ public final class IncarnationStateMachine {
     }
 
     /**
-     * Ignores other inputs until the node has reattached to its running replicas. Their senders
-     * will retry.
+     * Waits until the restarted node process has reconnected to its running replicas. Other inputs
+     * can be ignored, because their senders retry.
      */
     private static Transition<IncarnationState, IncarnationCommand> whenReattaching(
             Reattaching state, IncarnationInput input) {
@@ -284,12 +289,14 @@ public final class IncarnationStateMachine {
                 new Joining(lastIncarnation, cleanedUp), new Join(lastIncarnation, cleanedUp));
     }
 
+    /** Kills the replicas of all incarnations up to and including {@code upTo}. */
     private static Transition<IncarnationState, IncarnationCommand> startCleanup(
             Incarnation lastIncarnation, Incarnation upTo) {
         return Transition.of(
                 new CleaningUp(lastIncarnation, upTo, true),
                 new HoldLease(Incarnation.NONE),
-                // A cleanup up to NONE is requested only for a server that is not in the journal.
+                // upTo == NONE means that this server is new to the cluster: the cluster's journal
+                // has no record of it.
                 new KillAllReplicas(upTo, upTo.equals(Incarnation.NONE)));
     }
 }

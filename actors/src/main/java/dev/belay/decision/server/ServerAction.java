@@ -21,10 +21,9 @@ public sealed interface ServerAction {
     /**
      * Makes the server kill all processes of incarnations up to and including {@code upTo}, and
      * then rejoin with the next incarnation.
-     *
-     * @param fenced whether that incarnation was fenced. If not, a node that is still running as
-     *     that incarnation may ignore the request, because the entity has not received its join
-     *     request yet
+     * @param fenced whether {@code upTo} was fenced. If false, a node that is still admitted with
+     * incarnation {@code upTo} may ignore this action. The action is then outdated, because the
+     * entity sent it before receiving that node's join request
      */
     record RequestCleanup(ServerName server, Incarnation upTo, boolean fenced)
             implements ServerAction {}
@@ -44,8 +43,9 @@ public sealed interface ServerAction {
         public static final long NO_SUSPICION_ID = 0;
 
         /**
-         * Includes the duration in the action. The waiting node cannot determine it reliably: its
-         * own lease settings may differ, and its copy of this server's settings may be stale.
+         * Creates an action whose duration comes from the server's lease settings in the journal.
+         * The node that performs the wait has no other reliable source: its own lease settings may
+         * differ, and its copy of the server's settings may be stale.
          */
         static AwaitLeaseExpiry of(Server server, long suspicionId) {
             return new AwaitLeaseExpiry(
@@ -63,7 +63,7 @@ public sealed interface ServerAction {
 
     /**
      * Sends {@link ServerInput.FailureExpired} once the failure is too old to count toward
-     * quarantine.
+     * quarantine. A quarantined server gets new VMs only as a last resort.
      */
     record ScheduleFailureExpiry(long failureNumber) implements ServerAction {}
 

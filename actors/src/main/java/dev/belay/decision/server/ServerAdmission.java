@@ -24,7 +24,8 @@ import java.util.Optional;
 
 /**
  * Assigns a server its incarnation (generation number), and lets it keep that incarnation when only
- * its node process restarts.
+ * its node process restarts. Before a server gets a new incarnation, it must clean up the previous
+ * one, which means killing all its VMs.
  */
 final class ServerAdmission {
     private ServerAdmission() {}
@@ -35,8 +36,9 @@ final class ServerAdmission {
     }
 
     /**
-     * Readmits a server with its current incarnation. Its lease settings are stored before it is
-     * notified of the admission, and it requests no lease until then.
+     * Readmits a server with its current incarnation. Lease terms that need a longer wait for
+     * expiry are stored before the server is notified of the admission. The server requests a lease
+     * only after that notification.
      */
     static Decision<ServerEvent, ServerAction> readmit(
             Live state, Instant at, ServerInput.Join join) {
@@ -66,13 +68,13 @@ final class ServerAdmission {
     }
 
     /**
-     * Grants the next incarnation, but only once no process of the previous incarnation can run
+     * Grants the next incarnation, but only when no process of the previous incarnation can run
      * (safety.md 1). The join request must refer to the previous incarnation and report it as
-     * cleaned up. A different boot ID is not sufficient, because a delayed request from an earlier
-     * boot also has one.
+     * cleaned up. A different boot ID does not prove a reboot, because the request could be a
+     * delayed message from an earlier boot.
      *
-     * <p>An incarnation that was reported as cleaned up is never admitted again. Otherwise a
-     * delayed copy of that report would make a running server appear to have stopped.
+     * <p>An incarnation that was reported as cleaned up is never admitted again. If it were, a
+     * delayed copy of the cleanup report would make the running server appear to have stopped.
      */
     static Decision<ServerEvent, ServerAction> admitNextIncarnation(
             Instant at, Registered state, ServerInput.Join join, List<VmName> vms) {
@@ -81,8 +83,9 @@ final class ServerAdmission {
         boolean rebooted = !join.bootId().equals(previous.bootId());
         boolean refersToPrevious = join.lastIncarnation().equals(previous.incarnation());
         if (!refersToPrevious || !join.cleanedUp()) {
-            // The last argument makes the cleanup mandatory. A request that refers to the previous
-            // incarnation gets here only if that incarnation is fenced or belongs to another boot.
+            // The last argument says whether the cleanup is mandatory. Any server that may keep its
+            // incarnation has been readmitted before this point. A server that still refers to the
+            // previous incarnation here must give it up, which requires the cleanup.
             return new Accepted<>(
                     List.of(),
                     List.of(

@@ -22,16 +22,17 @@ import java.util.List;
 import java.util.function.Supplier;
 
 /**
- * Limits automatic action on servers, and handles the related operator requests. A server gets no
- * new VMs while it is in maintenance or is quarantined after repeated failures. Fencing is
- * suspended when most servers vanish together.
+ * Keeps the cluster from overreacting to server failures, and handles the related operator
+ * requests. A server in maintenance gets no new VMs. A server that is quarantined after repeated
+ * failures gets new VMs only as a last resort. Fencing is suspended when most servers become
+ * unreachable at once.
  */
 final class ServerDamping {
     private ServerDamping() {}
 
     /**
-     * Returns whether most servers vanished together. The likely cause is then a fault in this node
-     * or in shared equipment, such as a switch (safety.md 16).
+     * Returns whether most servers became unreachable at once. The likely cause is then a fault in
+     * this node or in shared equipment, such as a switch (safety.md 16).
      */
     static boolean isMassFailure(ServerInput.Lost lost) {
         return lost.unreachableServerCount() >= 2 && lost.unreachableServerCount() * 2 > lost.totalServerCount();
@@ -57,7 +58,8 @@ final class ServerDamping {
     }
 
     /**
-     * Failures do not expire during quarantine, which only the cool-down or an operator can end.
+     * Failures do not expire during quarantine. Only the cool-down or an operator can end a
+     * quarantine.
      */
     static Decision<ServerEvent, ServerAction> onFailureExpired(
             Registered state, Instant at, long failureNumber) {
@@ -101,14 +103,14 @@ final class ServerDamping {
 
     /**
      * Validates an operator's confirmation that a server is powered off. The confirmation must
-     * refer to the current incarnation (generation) of the server, and the server must not be
-     * responding.
+     * refer to the server's current incarnation, and the server must not be responding.
      *
-     * <p>The first confirmation only starts fencing, so a mistake stops that server's VMs but never
-     * makes a VM run twice. A second confirmation, after the server's lease has expired, counts as
-     * proof. A lockstep VM needs that proof, because it can keep running without a lease. Even with
-     * the proof, it starts only when one of its two servers returns, because no other server has
-     * its disks.
+     * <p>For a live or suspect server, a confirmation only starts fencing. If the operator is
+     * wrong, the server's VMs stop, but no VM runs twice.
+     *
+     * <p>Once the server is fenced by lease expiry, any confirmation, even the first, is trusted as
+     * proof that the server is off (safety.md 15). That proof also covers lockstep VMs, which can
+     * keep running without a lease. Such a VM can restart only on a server that has its disks.
      */
     static Decision<ServerEvent, ServerAction> onConfirmOff(
             Registered state,
@@ -147,8 +149,9 @@ final class ServerDamping {
     }
 
     /**
-     * Returns the timers to set after a restart. They start from zero, which can only lengthen a
-     * quarantine.
+     * Returns the timers to set when the server's entity (its event-sourced actor) restarts. Each
+     * timer runs for its full duration again, so neither a recorded failure nor a quarantine
+     * expires early.
      */
     static List<ServerAction> pendingTimers(Registered state) {
         if (!state.failures().quarantined()) {

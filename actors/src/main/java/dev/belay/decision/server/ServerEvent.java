@@ -18,7 +18,11 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 
-/** A change to one server's {@link ServerState}. These events are stored permanently. */
+/**
+ * A change to one server's {@link ServerState}. These events are stored permanently. A {@link
+ * GuardedEvent} also changes whether the cluster log grants leases to the server's incarnation
+ * (generation number).
+ */
 public sealed interface ServerEvent extends JournalEvent {
     record ServerAdmitted(Instant at, Server server) implements ServerEvent, GuardedEvent {
         @Override
@@ -49,9 +53,8 @@ public sealed interface ServerEvent extends JournalEvent {
     }
 
     /**
-     * The server's report of which VMs it cannot start, and why, has changed.
-     *
-     * @param missingPrerequisites the complete new report
+     * The server reported a change in its missing prerequisites.
+     * @param missingPrerequisites for each VM that the server now cannot start, the reason why
      */
     @WireName("LacksChanged")
     record MissingPrerequisitesChanged(
@@ -68,11 +71,9 @@ public sealed interface ServerEvent extends JournalEvent {
     record MemoryReleased(Instant at, VmName vm) implements ServerEvent {}
 
     /**
-     * The server stopped responding. The cluster waits for the server's lease (its permission to
-     * run VMs) to expire, and grants it no new lease or VM meanwhile. None of its VMs has been
-     * reassigned yet.
-     *
-     * @param suspicionId distinguishes this event from earlier ones for the same server
+     * The server stopped responding. The cluster waits for the server's lease to expire. Meanwhile,
+     * the server gets no new lease and no new VM. Its VMs have not been reassigned yet.
+     * @param suspicionId distinguishes this suspicion from earlier suspicions of the same server
      */
     @WireName("ServerDoubted")
     record ServerSuspected(
@@ -92,7 +93,6 @@ public sealed interface ServerEvent extends JournalEvent {
         }
     }
 
-    /** The server is no longer suspect and continues normally. */
     @WireName("DoubtEnded")
     record SuspicionCleared(
             Instant at, ServerName name, Incarnation incarnation, @WireName("why") String reason)
@@ -103,6 +103,10 @@ public sealed interface ServerEvent extends JournalEvent {
         }
     }
 
+    /**
+     * The incarnation will never get another lease. Its VMs may keep running until {@link
+     * FencingProved}.
+     */
     @WireName("ServerFenced") record FencingBegan(
             Instant at, ServerName name, Incarnation incarnation, List<Evidence> evidence)
             implements ServerEvent, GuardedEvent {
@@ -133,7 +137,10 @@ public sealed interface ServerEvent extends JournalEvent {
 
     record QuarantineEnded(Instant at, @WireName("why") String reason) implements ServerEvent {}
 
-    /** The server is unresponsive, but is not fenced because most servers vanished together. */
+    /**
+     * Most servers, including this one, became unreachable at once. In that situation, the cluster
+     * does not fence this server.
+     */
     @WireName("FreezeBegan")
     record FencingSuspended(
             Instant at,
@@ -145,7 +152,10 @@ public sealed interface ServerEvent extends JournalEvent {
     @WireName("FreezeEnded")
     record FencingSuspensionEnded(Instant at) implements ServerEvent {}
 
-    /** The server must be evacuated and gets no new VMs. */
+    /**
+     * The server must be evacuated and gets no new VMs.
+     * @param restartVms whether VMs that cannot migrate may be restarted elsewhere
+     */
     record MaintenanceBegan(Instant at, boolean restartVms) implements ServerEvent {}
 
     record MaintenanceEnded(Instant at) implements ServerEvent {}
@@ -158,6 +168,7 @@ public sealed interface ServerEvent extends JournalEvent {
     record FencingProofVoided(Instant at, Incarnation incarnation, @WireName("why") String reason)
             implements ServerEvent {}
 
+    /** There is proof that the fenced incarnation no longer runs any VM. */
     record FencingProved(Instant at, Incarnation incarnation, FencingProof proof)
             implements ServerEvent {}
 }

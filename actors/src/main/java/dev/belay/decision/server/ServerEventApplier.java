@@ -37,7 +37,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 
-/** Applies events to a {@link ServerState}, in the same way for new events and during replay. */
+/**
+ * Applies events to a {@link ServerState}, in the same way for new events and during replay. A
+ * server goes from {@code Fencing} to {@code Fenced} once there is proof that it runs no VMs.
+ */
 public final class ServerEventApplier {
     public static final ServerState INITIAL_STATE = new Unknown();
 

@@ -11,20 +11,21 @@ import dev.belay.model.ServerName;
 public final class ServerExplanation {
     private ServerExplanation() {}
 
-    /** Returns text to append to a prefix such as "server alpha:". */
+    /** Returns a clause that is meant to follow a prefix such as "server alpha:". */
     public static String quarantineReason(ServerName server) {
         return "it is quarantined after failing %d times within an hour. Until it stays up for the cool-down period or you release it (belay server release %s), it only accepts VMs that no other server can host"
                 .formatted(FailureHistory.QUARANTINE_THRESHOLD, server);
     }
 
     /**
-     * Do not reword this text. It is stored in events, and released versions compare against it.
+     * Do not reword this text. It is stored in events, and earlier versions of Belay compare
+     * against it.
      */
     public static String maintenanceReason(ServerName server) {
         return "server %s is in maintenance".formatted(server);
     }
 
-    /** Returns text to append to a prefix such as "server alpha:". */
+    /** Returns a clause that is meant to follow a prefix such as "server alpha:". */
     public static String unhealthyReason(Component component) {
         return "%s: %s".formatted(describeHealth(component), component.reason());
     }

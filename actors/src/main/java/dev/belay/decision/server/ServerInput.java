@@ -67,12 +67,11 @@ public sealed interface ServerInput {
 
     /**
      * The server is not responding.
-     *
-     * @param unreachableServerCount how many servers, including this one, vanished at about the same time.
-     *     Servers that have only just returned still count
+     * @param unreachableServerCount how many servers vanished at about the same time, including
+     * this one and any that have only just returned
      * @param totalServerCount how many servers there were before they vanished
      * @param failoverEnabled whether automatic failover is enabled
-     * @param fencingFutile true if no VM would benefit from fencing, see {@link UnreachablePairs}
+     * @param fencingFutile true if no VM would benefit from fencing; see {@link UnreachablePairs}
      * @param suspicionId a new, unique ID to use if the server is now marked as suspect
      */
     record Lost(
@@ -90,11 +89,10 @@ public sealed interface ServerInput {
         }
     }
 
-    /** When an unresponsive server is fenced, and whether its fence agent is called. */
+    /** Determines when an unresponsive server is fenced, and whether its fence agent is called. */
     enum FencingMode {
         /**
-         * Fence only after the server's lease (its permission to run VMs) has expired, because the
-         * server may return shortly.
+         * Fence only after the server's lease has expired, because the server may return shortly.
          */
         AFTER_LEASE_EXPIRY,
         /**
@@ -109,13 +107,12 @@ public sealed interface ServerInput {
         AT_ONCE
     }
 
-    /** The incarnation responded to the node that runs this entity. */
+    /** The server responded to the node that runs this entity. */
     record Responded(Incarnation incarnation) implements ServerInput {}
 
     /**
-     * Every lease of this incarnation has expired. The waiting node measured this on its own clock,
-     * with a safety margin.
-     *
+     * Every lease of this incarnation has expired. The entity's node measured this on its own
+     * clock, with a safety margin.
      * @param suspicionId copied from {@link ServerAction.AwaitLeaseExpiry}
      * @param latestObservation empty if the server no longer counts as lost
      */
@@ -152,8 +149,8 @@ public sealed interface ServerInput {
     }
 
     /**
-     * The server's periodic report of the VMs that it would be unable to start, each with its
-     * missing prerequisite.
+     * The server's periodic report of the prerequisites, such as bridges, that it lacks for
+     * starting each VM.
      */
     record MissingPrerequisitesReported(
             Incarnation incarnation, @WireName("lacks") Map<VmName, String> missingPrerequisites)
@@ -166,7 +163,10 @@ public sealed interface ServerInput {
     /** A request from a VM's entity. These requests arrive in bursts when another server fails. */
     sealed interface VmRequest extends ServerInput {}
 
-    /** Reserves memory on this server for the VM's replica of the given epoch. */
+    /**
+     * Reserves memory on this server for one instance of a VM. The epoch is that instance's
+     * sequence number.
+     */
     record Reserve(VmName vm, Epoch epoch, int memoryMiB) implements VmRequest {}
 
     /** Releases the VM's reservation, unless it belongs to an epoch after {@code upToEpoch}. */

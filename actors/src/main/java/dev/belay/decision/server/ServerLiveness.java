@@ -15,15 +15,14 @@ import java.util.Optional;
  * observations are heartbeats and connection probes. They are evidence, not proof: a firewall that
  * rejects connections looks like a dead process. The verdict allows fencing, but the server's VMs
  * count as stopped only once there is a {@link FencingProof}.
- *
  * @param wasEverUp whether this node has seen the server as a cluster member
  * @param missingSince when the server's heartbeats stopped or it left the cluster; empty while
- *     heartbeats arrive
+ * heartbeats arrive
  * @param respondingAgainAt when the missing server's node process first answered a probe again. The
- *     process is rejoining, but may be in a crash loop
- * @param lastStableAt the last time that the missing server's node process answered a probe after
- *     at least {@link #MIN_STABLE_UPTIME}. The process may restart in order to rejoin, so timeouts
- *     count from this time
+ * process is rejoining, but may be in a crash loop
+ * @param lastStableAt when the missing server's node process last answered a probe, provided that
+ * it had been responding for {@link #MIN_STABLE_UPTIME}. Timeouts count from this time. That gives
+ * a stable process time to restart, which may be necessary for rejoining
  * @param nodeProbes the latest probes of the node process
  * @param watchdogProbes the latest probes of the watchdog processes that supervise the server's VMs
  * @param lastOutage the most recent outage that has ended
@@ -48,7 +47,6 @@ public record ServerLiveness(
     /** A process that keeps responding for this long is not in a crash loop. */
     private static final Duration MIN_STABLE_UPTIME = Duration.ofSeconds(10);
 
-    /** The outcome of a connection attempt. */
     public enum ConnectResult {
         /** A process accepted the connection and responded as expected. */
         ANSWERED,
@@ -78,8 +76,9 @@ public record ServerLiveness(
     /** An outage, in the observer's monotonic time. */
     public record Outage(Duration since, Duration until) {
         /**
-         * Returns whether this outage overlapped another server's, and ended so recently that the
-         * other server may also be about to return.
+         * Returns whether this outage coincides with the ongoing outage of another server. The two
+         * outages must overlap. This outage must also have ended so recently that the other server
+         * may be about to return too.
          */
         private boolean coincidesWith(Duration otherLostAt, Duration now, Duration window) {
             var duration = until.minus(since);
@@ -90,10 +89,9 @@ public record ServerLiveness(
 
     /**
      * The timeouts after which a server is declared lost.
-     *
-     * @param silenceTimeout how long probes may time out after the heartbeats have stopped
-     * @param refusalTimeout how long connections may be refused while VMs may still be running. This gives
-     *     a supervisor time to restart the node process
+     * @param silenceTimeout how long probes may go unanswered after the heartbeats have stopped
+     * @param refusalTimeout how long the node process may refuse connections while VMs might be
+     * running. This gives the service manager time to restart the process
      * @param absenceTimeout how long a server may stay out of the cluster without a sign of life
      */
     public record Timeouts(Duration silenceTimeout, Duration refusalTimeout, Duration absenceTimeout) {}
@@ -103,7 +101,11 @@ public record ServerLiveness(
 
         record Wait(String reason) implements Verdict {}
 
-        /** The server has failed. Its node process counts as dead if connections are refused. */
+        /**
+         * The server has failed.
+         * @param isProcessDead whether the node process counts as dead because connections to it
+         * are refused
+         */
         record Lost(String reason, boolean isProcessDead) implements Verdict {}
     }
 
@@ -178,8 +180,9 @@ public record ServerLiveness(
 
     /**
      * Returns whether a missing server's process has been responding for {@link
-     * #MIN_STABLE_UPTIME}. The result is always false after {@link #REJOIN_TIMEOUT}, so a server
-     * that never joins is eventually declared lost.
+     * #MIN_STABLE_UPTIME}. Always returns false once the server has been missing for {@link
+     * #REJOIN_TIMEOUT}. Otherwise a server that responds but never joins could extend its timeouts
+     * forever.
      */
     private boolean isStable(Duration now) {
         return nodeProbes.result() == ConnectResult.ANSWERED
@@ -189,7 +192,10 @@ public record ServerLiveness(
                         .isPresent();
     }
 
-    /** Returns the most recent outage, including the current one if it has just ended. */
+    /**
+     * Returns the outage that is ending now, or else the previous outage. Missing heartbeats are
+     * not an outage if probes were answered throughout.
+     */
     private Optional<Outage> currentOrLastOutage(Duration now) {
         return missingSince
                 .filter(_ ->
@@ -217,8 +223,9 @@ public record ServerLiveness(
                 max(respondingAgainAt.orElse(missingStart), lastStableAt.orElse(missingStart));
         var streakStart = max(missingStart, nodeProbes.startedAt().monotonic());
         return switch (nodeProbes.result()) {
-            // The long timeout assumes that the server is still renewing its lease, so that its VMs
-            // keep running. Otherwise MissingLeaseDetector reports the server sooner.
+            // The long timeout does no harm while the server renews its lease, because the lease
+            // keeps the server's VMs running. If the renewals stop, MissingLeaseDetector reports
+            // the server before this timeout.
             case ANSWERED ->
                     lostIfTimedOut(
                             hasElapsed(now, streakStart, REJOIN_TIMEOUT),
@@ -273,8 +280,8 @@ public record ServerLiveness(
      * Returns whether this server vanished at about the same time as another server that is still
      * down. The result can be true even if this server has just returned, because servers reconnect
      * at different times after a network failure.
-     *
-     * @param window the maximum gap between their disappearances, and between their returns
+     * @param window the maximum time between the starts of the two outages, and also between their
+     * ends
      */
     boolean vanishedAtAboutSameTime(Duration otherLostAt, Duration now, Duration window) {
         var recentOutage = respondingAgainAt.isPresent() ? currentOrLastOutage(now) : lastOutage;

@@ -15,7 +15,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
-/** Reserves and releases a live server's memory for VMs. */
+/**
+ * Reserves and releases a live server's memory for VMs. Each reservation records the VM's epoch
+ * (instance number), so that a delayed request cannot change a newer reservation.
+ */
 final class ServerReservations {
     private ServerReservations() {}
 
@@ -71,9 +74,9 @@ final class ServerReservations {
     }
 
     /**
-     * Notifies the server of its admission, and reminds each VM of its reservation. A VM then
-     * releases any reservation that it no longer needs, so a lost release message does not leak
-     * memory.
+     * Returns the actions that notify the server that it is admitted. The actions also remind each
+     * VM's entity (its event-sourced actor) of the VM's reservation, in case a release message was
+     * lost. The entity then releases the reservation if the VM no longer needs it.
      */
     static List<ServerAction> admissionActions(Live state) {
         var server = state.server();

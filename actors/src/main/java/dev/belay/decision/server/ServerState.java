@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /** The state of one server, as recorded in the journal. */
 public sealed interface ServerState {
-    /** The server has never been admitted. */
+    /** The server has never been admitted to the cluster. */
     record Unknown() implements ServerState {}
 
     /** The server has been admitted at least once. */
@@ -40,13 +40,11 @@ public sealed interface ServerState {
     /**
      * The server is admitted. Its lease (its permission to run VMs) is renewed, and VMs may be
      * placed on it.
-     *
-     * @param fencingSuspension present if the server is unresponsive but not fenced, because most
-     *     servers are unresponsive
-     * @param qemu empty until the server has reported it
+     * @param fencingSuspension present if the server is unresponsive but fencing is suspended
+     * @param qemu empty until the server has reported on its QEMU
      * @param components the last reported hardware health, or empty before the first report
      * @param missingPrerequisites the VMs that the server would be unable to start, each with the
-     *     reported reason
+     * reported reason
      */
     record Live(
             Server server,
@@ -206,10 +204,10 @@ public sealed interface ServerState {
     }
 
     /**
-     * The server is unresponsive, and the cluster is waiting for its lease to expire. None of its
-     * VMs has been reassigned, because the server may still respond in time.
-     *
+     * The server is unresponsive, and the cluster is waiting for the server's lease to expire. The
+     * VMs stay assigned to the server, because it may still respond in time.
      * @param live the state to return to if the server responds
+     * @param suspicionId distinguishes this wait from earlier waits
      */
     record Suspect(Live live, @WireName("number") long suspicionId, List<Evidence> evidence)
             implements Registered {
@@ -294,7 +292,10 @@ public sealed interface ServerState {
         }
     }
 
-    /** There is proof that the server has stopped running VMs. */
+    /**
+     * The server is fenced, so its VMs have stopped, with one exception. If the only proof is lease
+     * expiry, a lockstep VM may still be running there (safety.md 14).
+     */
     record Fenced(
             Server server,
             FencingProof proof,
@@ -316,7 +317,10 @@ public sealed interface ServerState {
         }
     }
 
-    /** So many servers vanished at about the same time that none is fenced (safety.md 16). */
+    /**
+     * Fencing is suspended, because too many servers became unresponsive at about the same time
+     * (safety.md 16).
+     */
     record FencingSuspension(
             @WireName("vanished") int vanishedServers, @WireName("before") int totalServers) {}
 
@@ -329,11 +333,10 @@ public sealed interface ServerState {
 
     /**
      * One incarnation (generation) of a server.
-     *
-     * @param bootId the kernel's boot ID. The incarnation is valid only during that boot
+     * @param bootId the kernel's boot ID. The incarnation is valid only during that boot.
      * @param memoryMiB the memory available to guests
-     * @param terms the settings of the longest lease that the incarnation may have held, or empty
-     *     if an older Belay version did not record them
+     * @param terms the settings of the longest lease that this incarnation may hold. Empty if an
+     * older Belay version did not record them.
      */
     record Server(
             ServerName name,
@@ -351,7 +354,8 @@ public sealed interface ServerState {
         }
 
         /**
-         * Returns whether the recorded wait for lease expiry is long enough for the given settings.
+         * Returns whether the recorded lease terms make the cluster wait at least as long for lease
+         * expiry as {@code nodeTerms} require.
          */
         boolean hasSufficientExpiryWaitFor(LeaseTerms nodeTerms) {
             return terms.filter(recorded ->
@@ -368,5 +372,6 @@ public sealed interface ServerState {
         }
     }
 
+    /** Memory reserved for one instance of a VM. The epoch identifies that instance. */
     record Reservation(Epoch epoch, int memoryMiB) {}
 }

@@ -41,6 +41,11 @@ import java.util.Optional;
  *
  * <p>An incarnation is the server's generation number. A new incarnation starts only after
  * everything that the previous incarnation ran is known to have stopped.
+ *
+ * <p>{@link FencingBegan} only begins the fencing. It is complete once there is proof: the lease
+ * expired (LEASE), the server rebooted (REBOOTED) or stopped its own VMs (CLEANED), or the fence
+ * agent (AGENT) or an operator (PERSON) confirmed that the server is off.
+ *
  */
 public final class ServerStateMachine {
     private ServerStateMachine() {}
@@ -93,9 +98,9 @@ public final class ServerStateMachine {
             Live state, Instant at, ServerInput input) {
         var server = state.server();
         return switch (input) {
-            // The boot ID must match. If it differs, this incarnation may have been granted to a
-            // delayed join request from the previous boot. No process would use it, so the next
-            // case issues a new incarnation.
+            // The boot ID must match too. If it does not, the current incarnation may have been
+            // issued for a delayed join request from the previous boot. No running process holds
+            // such an incarnation, so the next case issues a new one.
             case ServerInput.Join join
                     when join.lastIncarnation().equals(server.incarnation())
                             && join.bootId().equals(server.bootId())
@@ -212,8 +217,9 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Calls the fence agent, unless the server is in maintenance and already evacuated. In that
-     * case no VM is waiting for the fencing, and the operator does not want the server powered off.
+     * Calls the fence agent. The call is skipped for a server that is in maintenance and already
+     * evacuated. No VM is waiting for such a server to be fenced, and the operator does not want
+     * the server powered off.
      */
     private static void addFenceAgentCall(
             List<ServerAction> actions, Registered state, List<VmName> vms) {
@@ -348,9 +354,11 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Returns whether the join request comes from an incarnation that was confirmed as powered off
-     * (safety.md 15). The request may merely have been delayed. Voiding the proof is harmless even
-     * then: VMs that have not restarted yet just wait for the lease to expire.
+     * Returns whether the join request comes from an incarnation that was confirmed as powered off.
+     * If so, the fencing proof must be voided (safety.md 15).
+     *
+     * <p>The request may merely have been delayed. Voiding the proof is then harmless: VMs that
+     * have not restarted yet just wait for the lease to expire.
      */
     private static boolean contradictsProof(Fenced state, ServerInput.Join join) {
         boolean wasConfirmedOff =
@@ -383,9 +391,9 @@ public final class ServerStateMachine {
     }
 
     /**
-     * Replies to a VM's query about an incarnation.
-     *
-     * @param status the report on the latest incarnation, or empty while it is live
+     * Replies to a query about an incarnation from a VM's entity (its event-sourced actor).
+     * @param status the reply for the latest incarnation, or empty if that incarnation is live and
+     * no reply is needed
      */
     static Decision<ServerEvent, ServerAction> replyWithStatus(
             Server server,
@@ -417,7 +425,10 @@ public final class ServerStateMachine {
         }
     }
 
-    /** Returns the actions to resend after a restart, derived from the state alone. */
+    /**
+     * Returns the actions to resend when the server's entity restarts, derived from the state
+     * alone.
+     */
     public static List<ServerAction> pendingActions(ServerState state) {
         return switch (state) {
             case Unknown _ -> List.of();
@@ -430,8 +441,9 @@ public final class ServerStateMachine {
             case Fenced s -> ServerDamping.pendingTimers(s);
             case Fencing s -> {
                 var actions = new ArrayList<>(ServerDamping.pendingTimers(s));
-                // Do not call the agent again. It may already have powered the server off while
-                // there was no quorum to record that, and the server may now be back.
+                // Do not call the fence agent again, because it could power off a recovered server.
+                // An earlier call may have succeeded while there was no quorum to record the
+                // result, and the server may have booted since then.
                 actions.add(
                         ServerAction.AwaitLeaseExpiry.of(
                                 s.server(), ServerAction.AwaitLeaseExpiry.NO_SUSPICION_ID));

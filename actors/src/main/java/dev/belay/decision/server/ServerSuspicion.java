@@ -16,12 +16,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Handles a suspect server. Such a server is not responding, but its lease (its permission to run
- * VMs) has not expired yet. Its VMs are not reassigned before the expiry, so the server simply
- * continues if it responds in time. Otherwise it is fenced.
+ * Handles a suspect server, which is not responding but whose lease has not expired yet. Its VMs
+ * are not reassigned before the expiry, so the server simply continues if it responds in time.
+ * Otherwise it is fenced.
  *
- * <p>Each suspicion has its own ID. The lease may be renewed between two suspicions, so a wait that
- * began during the first does not count for the second (safety.md 13).
+ * <p>Each suspicion has its own ID, and its own wait for the lease to expire. A wait from an
+ * earlier suspicion does not count, because the lease may have been renewed since (safety.md 13).
  */
 final class ServerSuspicion {
     private ServerSuspicion() {}
@@ -156,9 +156,9 @@ final class ServerSuspicion {
     }
 
     /**
-     * Restarts the quarantine's cool-down timer, because an expiry during the suspicion was
-     * ignored. Admission normally starts that timer, but this server keeps running without being
-     * admitted again.
+     * Restarts the cool-down timer of a quarantined server. The previous timer is ignored if it
+     * fires during the suspicion. A new timer normally starts when a server rejoins, but this
+     * server continues without rejoining.
      */
     private static List<ServerAction> coolDownActions(Suspect state, boolean quarantined) {
         return quarantined
@@ -172,8 +172,8 @@ final class ServerSuspicion {
     }
 
     /**
-     * Fences the server and records the proof in one step. The lease has already expired, because
-     * it could not be renewed during the suspicion.
+     * Fences the server, and immediately records the expired lease as the fencing proof. No further
+     * wait is needed, because the lease could not be renewed during the suspicion.
      */
     private static Decision<ServerEvent, ServerAction> fenceAfterLeaseExpiry(
             Suspect state, Instant at, String detail, ServerInput.Lost observation) {

@@ -42,8 +42,8 @@ public record StartQueue(
     }
 
     /**
-     * Handles a start command, which may be a duplicate.
-     *
+     * Handles a start command. A duplicate of a dispatched command is passed on at once. If the VM
+     * is already queued, only the command with the higher epoch is kept.
      * @param now monotonic time
      */
     public Transition<StartQueue, StartReplica> enqueue(StartReplica command, Duration now) {
@@ -85,7 +85,7 @@ public record StartQueue(
                 .dispatch(now);
     }
 
-    /** Cancels the VM's starts for this epoch and older ones. */
+    /** Cancels the VM's starts up to and including the epoch of {@code replicaId}. */
     public Transition<StartQueue, StartReplica> cancel(ReplicaId replicaId, Duration now) {
         return new StartQueue(
                         concurrency,
@@ -122,8 +122,9 @@ public record StartQueue(
     }
 
     /**
-     * Lower-priority starts that are already in progress do not delay a more important VM, unless
-     * the server would be overloaded.
+     * Returns whether the command's VM may start now. Only starts of equal or higher priority count
+     * toward the concurrency limit, so that less important VMs do not delay this VM. To avoid
+     * overload, starts of all priorities together are capped at twice the limit.
      */
     private boolean mayStart(StartReplica command, List<DispatchedStart> dispatchedStarts, Duration now) {
         var activeStarts =

@@ -2,15 +2,14 @@ package dev.belay.decision.server;
 
 /**
  * A side effect of uplink failover. An uplink is a server's NIC to the client network. When it
- * fails, the server tunnels its guests' traffic through another server (the lender). Every command
- * is idempotent.
+ * fails, the server tunnels its guests' traffic through another server (the uplink lender). Every
+ * command is idempotent.
  */
 public sealed interface UplinkFailoverCommand {
     /**
      * Asks the lender to open its end of the tunnel, or to keep it open.
-     *
-     * @param requireGateway true if this server cannot reach the gateway. The lender then agrees
-     *     only if it can.
+     * @param requireGateway if true, the lender must refuse unless it can reach the gateway. This
+     * is set when the requesting server cannot reach the gateway.
      */
     record RequestUplink(UplinkFailover failover, boolean requireGateway)
             implements UplinkFailoverCommand {}

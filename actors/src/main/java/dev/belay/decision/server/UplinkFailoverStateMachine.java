@@ -34,7 +34,10 @@ import java.util.Set;
  * separate bridge that has no uplink.
  */
 public final class UplinkFailoverStateMachine {
-    /** Tolerates late replies before the other server is considered lost. */
+    /**
+     * The lender (the server whose uplink carries the traffic) counts as lost only after this many
+     * polls, so that late replies are tolerated.
+     */
     private static final int MAX_UNANSWERED_POLLS = 3;
 
     private UplinkFailoverStateMachine() {}
@@ -59,8 +62,9 @@ public final class UplinkFailoverStateMachine {
         return switch (input) {
             case UplinkPolled poll when needsFailover(poll.uplink()) -> {
                 var next = requestFromNextServer(poll, Set.of());
-                // The guests are offline, so prepare the tunnel without waiting for the reply. Only
-                // the first request does this, because retries may continue for a long time.
+                // If the uplink has failed, the guests are offline. To shorten the outage, prepare
+                // the tunnel without waiting for the reply. Only this first request does so,
+                // because retries may continue for a long time.
                 yield poll.uplink().health() == Health.FAILED
                                 && next.state() instanceof Requesting(var request, _, _)
                                 && request.isPresent()
@@ -171,8 +175,8 @@ public final class UplinkFailoverStateMachine {
     }
 
     /**
-     * Ignores whether the bridge has guests, because a guest briefly belongs to no bridge while it
-     * is being rerouted.
+     * This check ignores whether the bridge has guests, because a guest briefly belongs to no
+     * bridge while it is being rerouted.
      */
     private static boolean isUnhealthyAndCanFailOver(Uplink uplink) {
         return (uplink.health() == Health.FAILED || uplink.health() == Health.DEGRADED)
@@ -180,8 +184,9 @@ public final class UplinkFailoverStateMachine {
     }
 
     /**
-     * Asks the next untried server to carry the traffic. The previous tunnel may still be in use,
-     * so the guests' direct route is restored only when no candidate is left.
+     * Asks the next untried server to carry the traffic. Guests that are already rerouted stay on
+     * their previous tunnel in the meantime. Their direct route is restored only when no candidate
+     * is left.
      */
     private static Transition<UplinkFailoverState, UplinkFailoverCommand> requestFromNextServer(
             UplinkPolled poll, Set<ServerName> triedServers) {
@@ -203,8 +208,8 @@ public final class UplinkFailoverStateMachine {
     }
 
     /**
-     * If the local uplink has no carrier, any other uplink is better. If it is only degraded, the
-     * other server must be able to reach the gateway.
+     * Builds the request. If the local uplink has failed, any other uplink will do. If it is only
+     * degraded, the other server must be able to reach the gateway.
      */
     private static RequestUplink uplinkRequest(UplinkFailover failover, Uplink uplink) {
         return new RequestUplink(failover, uplink.health() == Health.DEGRADED);

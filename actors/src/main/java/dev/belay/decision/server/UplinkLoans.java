@@ -12,8 +12,9 @@ import java.util.Optional;
 
 /**
  * Tracks the other servers that tunnel guest traffic through this server's uplinks (its NICs to the
- * client network). Each such use is a loan. The borrowing server renews its request every second,
- * so the loan expires if that server fails.
+ * client network). Each such use is a loan, identified by the borrowing server's {@link
+ * UplinkFailover}. The borrower renews its loan every second. If the borrower fails, the renewals
+ * stop and the loan expires.
  */
 public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
     private static final int MAX_POLLS_WITHOUT_RENEWAL = 10;
@@ -64,10 +65,9 @@ public record UplinkLoans(Map<UplinkFailover, Integer> pollsSinceRenewal) {
     }
 
     /**
-     * Ends the uplink's expired loans, or all of its loans if the uplink can no longer be lent.
-     *
-     * @param periodic true for the once-per-second poll, which counts toward expiry; false for a
-     *     check that an event triggered
+     * Ends the uplink's expired loans. If the uplink can no longer be lent, ends all of its loans.
+     * @param periodic true for the once-per-second poll, and false for a check that an event
+     * triggered. Only periodic polls count toward expiry.
      */
     public Transition<UplinkLoans, UplinkFailoverCommand> onPoll(
             Uplink uplink, boolean periodic) {

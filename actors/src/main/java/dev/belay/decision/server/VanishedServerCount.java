@@ -7,18 +7,16 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many servers vanished at about the same time, from one node's point of view. If most servers
- * vanished together, the cause is probably a network failure, and none is fenced (safety.md 16).
- *
- * @param vanished counts the lost server and the servers that vanished with it, even if they have
- *     just returned
+ * How many servers became unresponsive (vanished) at about the same time, from one node's point of
+ * view. If most servers vanished together, the cause is probably a network failure, and no server
+ * is fenced (safety.md 16).
+ * @param vanished includes servers that have just returned
  * @param total the vanished servers plus those that still respond
  */
 public record VanishedServerCount(int vanished, int total) {
 
     /**
-     * Counts the servers that vanished together with the given server.
-     *
+     * Counts {@code lostServer} and the servers that vanished together with it.
      * @param livenessByServer this node's observations of all servers
      * @param now this node's monotonic time
      * @param window servers that vanish within this time of each other count as vanishing together
@@ -50,8 +48,8 @@ public record VanishedServerCount(int vanished, int total) {
     }
 
     /**
-     * Excludes servers that never joined, or were fenced before this node saw them. Their absence
-     * is no evidence about this node's connectivity.
+     * Returns false for a server that never joined, or that was fenced before this node ever saw it
+     * running. The absence of such a server is no evidence of a network failure.
      */
     private static boolean isAbsenceSignificant(@Nullable ServerState state, ServerLiveness liveness) {
         return (state != null && ServerState.asLive(state).isPresent())

@@ -12,9 +12,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Builds the {@link Concern} for a scheduled backup that failed or is overdue. Each VM gets its own
- * concern. A shared concern would trigger only one alert, and would hide later failures of other
- * VMs.
+ * Reports a failed or overdue scheduled backup as a {@link Concern}, a problem that needs an
+ * administrator's attention. Each VM gets its own concern, because a shared concern would trigger
+ * only one alert and hide later failures of other VMs.
  */
 final class BackupConcern {
     private BackupConcern() {}

@@ -10,14 +10,12 @@ import java.util.Optional;
 /**
  * A problem in the cluster, as shown to operators. There is one concern per root cause, not per
  * symptom.
- *
- * @param id stays the same while the problem lasts, such as {@code server/alpha}
- * @param since when the problem began, if known
+ * @param id an identifier such as {@code server/alpha}, which stays the same while the problem
+ * lasts
  * @param explanation the cause and what Belay is doing about it, in full sentences
  * @param remedy what the operator should do, or empty if no action is needed
- * @param downVms VMs that should run but are down, or may be, because of this problem
- * @param unprotectedVms running VMs that are not protected against another failure because of this
- *     problem
+ * @param downVms the affected VMs that are or may be down
+ * @param unprotectedVms the affected VMs that are running but not protected against another failure
  */
 public record Concern(
         String id,
@@ -29,7 +27,10 @@ public record Concern(
         @WireName("todo") String remedy,
         @WireName("down") List<VmName> downVms,
         @WireName("unprotected") List<VmName> unprotectedVms) {
-    /** The subject of a problem. */
+    /**
+     * The subject of a problem. {@code VOTES} refers to the quorum, and {@code DISARMED} to
+     * disabled automatic failover.
+     */
     public enum Kind {
         VOTES,
         DISARMED,
@@ -61,7 +62,7 @@ public record Concern(
         unprotectedVms = List.copyOf(unprotectedVms);
     }
 
-    /** Returns a problem that needs attention but affects no VM. */
+    /** Returns a concern that needs attention but affects no VM. */
     public static Concern notice(
             String id, Kind kind, String title, String explanation, String remedy) {
         return new Concern(
@@ -76,7 +77,7 @@ public record Concern(
                 List.of());
     }
 
-    /** Returns the ID of the concern that a VM's disk copies differ. */
+    /** Returns the ID of the concern that is raised when a VM's disk copies differ. */
     public static String diskMismatchId(VmName vm) {
         return "copies/" + vm;
     }
@@ -86,8 +87,8 @@ public record Concern(
     }
 
     /**
-     * Returns a notice for the first seconds of a failover drill, before the cluster detects that
-     * the server has been isolated.
+     * Returns the concern that is shown in the first seconds of a failover drill, before the
+     * cluster detects that the server has been isolated.
      */
     public static Concern drillInProgress(ServerName server) {
         return new Concern(

@@ -16,7 +16,8 @@ import java.util.Optional;
  * Lists the cluster's problems, with one {@link Concern} per root cause. The web UI, the command
  * line and the metrics all use this list, so they always agree.
  *
- * <p>A cause affects a VM if the VM's condition improves when a fix of that cause is simulated.
+ * <p>To find the VMs that a cause affects, Belay simulates fixing the cause and checks which VMs
+ * would be in a better condition.
  */
 final class Concerns {
     private static final Comparator<Concern> WORST_FIRST =
@@ -88,7 +89,10 @@ final class Concerns {
         return causes;
     }
 
-    /** Anonymous access is not urgent, because it is a deliberate choice rather than a failure. */
+    /**
+     * Reports the nodes that allow anonymous access. This is not urgent, because such access is a
+     * deliberate choice rather than a failure.
+     */
     private static Optional<RootCause> anonymousAccessCause(ObservedCluster cluster) {
         var nodeNames =
                 cluster.nodes().stream()

@@ -45,6 +45,10 @@ import java.util.Optional;
 /**
  * Predicts what would happen if a node failed now. It runs the real state machines on copies of
  * their state, executes none of their actions, and assumes that servers complete every request.
+ *
+ * <p>An affected VM restarts elsewhere ({@code BOOTS}), is taken over by its secondary ({@code
+ * TAKEN_OVER}), loses only its secondary ({@code RUNS_ON}), is paused ({@code STANDS_STILL}), or
+ * stays down.
  */
 public final class FailureForecaster {
     private static final Comparator<Present> PLACEMENT_ORDER =
@@ -171,6 +175,10 @@ public final class FailureForecaster {
                 1);
     }
 
+    /**
+     * Returns whether fencing the failed node would recover no VM. That is the case if each of the
+     * node's VMs runs in lockstep with a server that is also unreachable.
+     */
     private boolean isFencingFutile() {
         var states = new HashMap<VmName, VmState>();
         cluster.vms().forEach(vm -> states.put(vm.name(), vm));
@@ -298,7 +306,7 @@ public final class FailureForecaster {
             simulatedView = simulatedView.withVmMigratedTo(goingSolo.winner().vm(), goingSolo.winner().server());
             next = applyInput(next, new VmInput.SoloDone(goingSolo.winner(), goingSolo.loser(), List.of()));
         }
-        // Skip the delay that precedes the search for a new second server.
+        // Skip the delay before the VM looks for a new secondary.
         return next instanceof Running running && running.vm().needsSecondServer()
                 ? applyInput(next, new VmInput.BackOffElapsed(running.vm().epoch()))
                 : next;

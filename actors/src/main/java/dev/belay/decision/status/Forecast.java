@@ -27,8 +27,9 @@ public record Forecast(
     }
 
     /**
-     * Returns a copy without the VMs that the user is not allowed to see. The prediction still
-     * accounts for their capacity needs.
+     * Returns a copy that lists only the VMs that the user may see. The outcomes are not
+     * recalculated, so they still account for the memory that hidden VMs would use. The summary is
+     * rebuilt, unless all VMs would pause ({@code STANDS_STILL}).
      */
     public Forecast restrictedTo(Predicate<VmName> isVisible) {
         var visible =

@@ -19,8 +19,9 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 
 /**
- * Finds the problems of one node. A node is either a server or a witness, which votes but runs no
- * VMs.
+ * Finds the root causes of one node's problems. Each cause becomes a concern: an entry in the list
+ * of problems that the operator sees. A cause may include a function that returns the cluster view
+ * as it would be after the fix.
  */
 final class NodeConcerns {
     private final ObservedNode node;
@@ -58,6 +59,10 @@ final class NodeConcerns {
                         Optional.empty()));
     }
 
+    /**
+     * Adds a cause unless the node is up. The status {@code UNREACHABLE} is urgent while automatic
+     * failover is disarmed, because the server's VMs then do not fail over.
+     */
     private void checkStatus(ClusterView view) {
         var name = node.name();
         if (!node.isServer()) {

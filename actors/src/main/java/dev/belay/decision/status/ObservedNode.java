@@ -12,17 +12,15 @@ import java.util.Optional;
 
 /**
  * A cluster node's entry in a status report.
- *
- * @param isServer false for a witness, which votes but runs no VMs
- * @param state the server's recorded lifecycle state
+ * @param isServer false for a witness
+ * @param state the server's state in the cluster log
  * @param explanation describes the status in full sentences
- * @param cutOffFrom the peers whose link to this node fails in at least one direction, although
- *     third nodes reach both ends
+ * @param cutOffFrom the peers that a partial network failure separates from this node, in one or
+ * both directions
  * @param clockOffset how far the node's clock is ahead (negative if behind), or empty if that is
- *     negligible
- * @param allowsAnonymousAccess whether the node's API requires no authentication
+ * negligible
  * @param fenceAgentProblem why the node's fence agent is unusable, or empty if no problem is known
- * @param failedDrill the node's latest failover drill, if its result needs attention
+ * @param failedDrill the node's latest drill (failover test), if its result needs attention
  */
 public record ObservedNode(
         ServerName name,
@@ -44,8 +42,8 @@ public record ObservedNode(
         MAINTENANCE,
         UNREACHABLE,
         /**
-         * The server is unresponsive, but fencing is frozen (suspended) because most servers
-         * vanished together.
+         * The server is unresponsive, but fencing is frozen (suspended) because most servers became
+         * unreachable at the same time.
          */
         FROZEN,
         /**
@@ -55,6 +53,7 @@ public record ObservedNode(
         OUT_OF_REACH,
         FENCING,
         FENCED,
+        /** The node is configured but has not joined the cluster. */
         ABSENT;
 
         /** Returns whether the node was part of the cluster and is now unavailable. */

@@ -10,6 +10,7 @@ public final class Phrases {
 
     private Phrases() {}
 
+    /** Returns a phrase such as "1 disk" or "3 disks". */
     public static String count(long number, String singularNoun) {
         return number + " " + singularNoun + (number == 1 ? "" : "s");
     }

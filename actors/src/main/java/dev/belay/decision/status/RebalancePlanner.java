@@ -21,8 +21,8 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Proposes live migrations: first to satisfy anti-affinity and server preferences, and then to even
- * out free memory. No VM is migrated twice.
+ * Proposes live migrations for {@code belay spread}: first to satisfy anti-affinity and server
+ * preferences, and then to even out free memory. No VM is migrated twice.
  */
 public final class RebalancePlanner {
     /** Each migration takes minutes, so a longer plan would be out of date before it finished. */
@@ -56,8 +56,8 @@ public final class RebalancePlanner {
                                         (VmState.Present state) -> -state.spec().memoryMiB()))
                         .toList();
         candidates.forEach(state -> planner.considerMigration(state, false));
-        // Skip lockstep VMs when balancing memory. They use memory on both of their servers,
-        // regardless of which is the primary.
+        // Skip lockstep VMs when balancing memory. Such a VM uses memory on both of its servers, so
+        // swapping its primary and secondary frees none.
         candidates.stream()
                 .filter(VmState.Running.class::isInstance)
                 .forEach(state -> planner.considerMigration(state, true));
@@ -107,7 +107,8 @@ public final class RebalancePlanner {
         if (rankDelta != 0) {
             return Optional.of("its placement prefers that server").filter(_ -> rankDelta < 0);
         }
-        // With a smaller difference, the migration would only reverse the imbalance.
+        // The two servers' free memory must differ by at least twice the VM's memory. Otherwise the
+        // migration would reverse the imbalance.
         return Optional.of("that server has more free memory")
                 .filter(_ ->
                         balanceMemory && to.freeMiB() - from.freeMiB() >= 2L * spec.memoryMiB());
@@ -126,7 +127,8 @@ public final class RebalancePlanner {
     }
 
     /**
-     * Reports VMs that share a server despite their anti-affinity, if a better server is available.
+     * Returns a notice for the operator if VMs share a server despite their anti-affinity and a
+     * better server is available.
      */
     static Optional<Concern> antiAffinityConcern(ObservedCluster cluster) {
         var view = cluster.view();

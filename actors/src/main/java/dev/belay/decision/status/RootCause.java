@@ -27,9 +27,8 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * A problem in the cluster. It becomes a {@link Concern} once the affected VMs have been
- * determined.
- *
+ * A problem in the cluster. The operator sees it as a {@link Concern}, which also lists the
+ * affected VMs.
  * @param subject identifies the problem among those of its kind
  * @param simulateFix returns the cluster view as it would be without the problem
  * @param lostServer the unavailable server, if that is the problem
@@ -47,8 +46,8 @@ record RootCause(
     private static final int MAX_EXPLAINED_VMS = 3;
 
     /**
-     * Returns the VMs that would benefit if this problem were fixed.
-     *
+     * Returns the VMs that would benefit if this problem were fixed. A quorum problem ({@code
+     * VOTES}) affects every given VM.
      * @param vms the VMs that are down or unprotected
      */
     List<Present> affectedVms(List<Present> vms, ClusterView view) {
@@ -130,6 +129,10 @@ record RootCause(
                                 .isPresent());
     }
 
+    /**
+     * Returns the names of the VMs that are down. If {@code selectDown} is false, returns the VMs
+     * that are not down instead.
+     */
     static List<VmName> vmNamesByDownStatus(
             List<Present> vms, Map<VmName, VmCondition> conditions, boolean selectDown) {
         return vms.stream()

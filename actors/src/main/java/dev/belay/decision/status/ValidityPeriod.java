@@ -9,17 +9,24 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The validity period of a token or certificate. An expiry warning is shown during the last quarter
- * of the period or the last two weeks, whichever is shorter.
+ * The validity period of a token or certificate. An expiry warning (a {@link Concern}) appears for
+ * the last quarter of the period or the last two weeks, whichever is shorter.
  */
 public record ValidityPeriod(Instant start, Instant end) {
     public static final String CERTIFICATE_CONCERN_PREFIX = "certificate/";
 
     private static final Duration WARNING_PERIOD = Duration.ofDays(14);
 
-    /** A token with at most this lifetime is meant to expire, so its expiry needs no attention. */
+    /**
+     * A token with at most this lifetime is deliberately temporary, so its expiry needs no
+     * attention.
+     */
     private static final Duration SHORT_LIFETIME = Duration.ofDays(1);
 
+    /**
+     * Returns the token's expiry warning, if it is due. The warning stops being urgent two weeks
+     * after the expiry.
+     */
     public Optional<Concern> tokenExpiryConcern(String name, Instant now) {
         boolean needsAttention =
                 end.isAfter(start.plus(SHORT_LIFETIME))

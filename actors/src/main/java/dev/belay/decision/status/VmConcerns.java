@@ -29,8 +29,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Builds a {@link Concern} for each VM problem that has no server-level or cluster-level cause. VMs
- * with the same explanation share one concern.
+ * Builds the {@link Concern}s (entries in the operator's list of open problems) for VMs. Problems
+ * that are caused by a server or by the cluster are left out. VMs with the same explanation share
+ * one concern.
  */
 final class VmConcerns {
     private VmConcerns() {}
@@ -129,7 +130,8 @@ final class VmConcerns {
                     Pairing _,
                     Syncing _ ->
                     vm.problem().isPresent() ? Urgency.SOON : Urgency.NONE;
-            // A local disk rules out failover, so the user has chosen to leave this VM unprotected.
+            // The user chose a local disk, which pins the VM to its server. The lack of protection
+            // is intended.
             case Running _ when vm.spec().isPinnedByLocalDisk() && vm.problem().isEmpty() -> Urgency.NONE;
             case Running _
                     when vm.needsSecondServer() && vm.pairingAttempts().refusals().isEmpty() ->

@@ -67,6 +67,10 @@ public enum VmCondition {
         };
     }
 
+    /**
+     * Relies on the declaration order: the VM runs in {@link #UNPROTECTED} and all later
+     * conditions.
+     */
     public boolean isUp() {
         return compareTo(UNPROTECTED) >= 0;
     }

@@ -7,12 +7,12 @@ import java.util.Optional;
 
 /**
  * The predicted outcome for one VM if a given node failed now.
- *
  * @param server the server that would run the VM afterward, if any
- * @param secondCopyServer the best server for the VM's next disk mirror or lockstep secondary, if
- *     any
- * @param recoveryMs the longest time that such a failover has taken in this cluster. Empty if there
- *     has been no such failover, or if the VM would not be interrupted
+ * @param secondCopyServer the best server for the VM's disk mirror or lockstep secondary afterward,
+ * if any
+ * @param recoveryMs the duration of the slowest recent failover of the same kind, plus an allowance
+ * if the VM must wait for other VMs to boot; empty if there was no such failover, or if the VM
+ * would neither restart nor be taken over
  * @param explanation a user-facing description of the VM's resulting state
  */
 public record VmForecast(

@@ -9,7 +9,10 @@ import java.util.Set;
  * if it passes.
  */
 public final class RestartRules {
-    /** The API's names for these VM states. "Raising" means syncing to a second server. */
+    /**
+     * VM states as the API names them. "Raising" means syncing to a second server, and "GoingSolo"
+     * means switching from two servers to one.
+     */
     private static final Set<String> TRANSITIONAL_STATES =
             Set.of("Starting", "Raising", "GoingSolo", "FailingOver", "Stopping");
 
@@ -67,8 +70,8 @@ public final class RestartRules {
     }
 
     /**
-     * Refuses while the node runs VMs with shared disks. If the server's lease (its permission to
-     * run VMs) expires during the restart, those VMs are killed instead of paused (safety.md 9).
+     * Refuses a restart while the node runs VMs with shared disks. If the server's lease expires
+     * during the restart, those VMs are killed instead of paused (safety.md 9).
      */
     public static Optional<Refusal> checkNoSharedDisks(List<Vm> vms, String self) {
         var vmsAtRisk =

@@ -10,7 +10,7 @@ public final class BootOrder {
 
     /**
      * Returns the device names in the configured boot order, or only the first disk if no order is
-     * configured. The result may include a detached disk.
+     * configured. The result may name a disk that has since been detached from the VM.
      */
     public static List<String> names(VmSpec spec) {
         return spec.bootOrder().isEmpty()
@@ -20,7 +20,7 @@ public final class BootOrder {
 
     /**
      * Returns the devices in the boot order, followed by the remaining CD drives. The list is empty
-     * if the VM boots a kernel directly.
+     * if the VM boots a kernel directly, as configured by {@link VmSpec#boot}.
      */
     public static List<Slots.Device> devices(VmSpec spec) {
         var listedDevices = names(spec).stream().flatMap(name -> devicesNamed(spec, name));
@@ -34,7 +34,6 @@ public final class BootOrder {
         return names(spec).stream().filter(name -> !isCdrom(spec, name)).findFirst();
     }
 
-    /** Returns the first attached disk in the order. */
     public static Optional<DiskSpec> firstAttachedDisk(VmSpec spec) {
         return names(spec).stream()
                 .flatMap(name -> spec.disks().stream().filter(disk -> disk.name().equals(name)))

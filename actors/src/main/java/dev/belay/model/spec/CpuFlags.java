@@ -10,7 +10,7 @@ import java.util.stream.Stream;
  * stores its own flags, so extending these lists does not affect existing VMs.
  */
 public final class CpuFlags {
-    /** PCID and INVPCID keep the Meltdown mitigation cheap. */
+    /** PCID and INVPCID are included because they reduce the cost of the Meltdown mitigation. */
     private static final List<String> INTEL_MITIGATIONS =
             List.of("pcid", "invpcid", "spec-ctrl", "stibp", "ssbd", "md-clear");
 
@@ -18,7 +18,8 @@ public final class CpuFlags {
             List.of("ibpb", "ibrs", "amd-stibp", "amd-ssbd", "virt-ssbd");
 
     /**
-     * The Hyper-V enlightenments (paravirtual features) beyond the four that every Windows VM has.
+     * The optional Hyper-V enlightenments (paravirtual features). Every Windows VM also gets four
+     * basic enlightenments, which are not listed here.
      */
     public static final List<String> HYPER_V =
             List.of("hv-vpindex", "hv-runtime", "hv-tlbflush", "hv-ipi", "hv-synic", "hv-stimer");

@@ -7,15 +7,17 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The x86-64 microarchitecture levels, defined as features that are added to QEMU's generic qemu64
- * model. A specific Intel or AMD model would not run on the other vendor's CPUs. Running VMs depend
- * on these feature lists, so the lists must never change.
+ * The x86-64 microarchitecture levels. Each level is defined as QEMU's generic qemu64 model plus a
+ * list of features. A specific Intel or AMD model is not used, because it would not run on the
+ * other vendor's CPUs.
+ *
+ * <p>The feature lists must never change, because running VMs depend on them.
  */
 public enum CpuLevel {
     V2("ssse3 sse4.1 sse4.2 popcnt aes pclmulqdq"),
     /**
-     * Also includes xsaveopt, because Linux hangs at boot without it under emulation. Every CPU
-     * with AVX2 supports it.
+     * Includes xsaveopt, which is not part of the standard level, because an emulated Linux guest
+     * otherwise hangs at boot. Every CPU with AVX2 supports xsaveopt.
      */
     V3("avx avx2 bmi1 bmi2 f16c fma abm movbe xsave xsaveopt");
 
@@ -29,7 +31,6 @@ public enum CpuLevel {
         return Arrays.stream(values()).filter(level -> level.specName().equals(name)).findFirst();
     }
 
-    /** Returns the highest level that these features satisfy. */
     public static Optional<CpuLevel> highestSupportedBy(Collection<String> features) {
         return Arrays.stream(values())
                 .filter(level -> features.containsAll(level.features()))

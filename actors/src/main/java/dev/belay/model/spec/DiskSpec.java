@@ -4,19 +4,19 @@ import java.util.Optional;
 
 /**
  * The specification of a VM's disk.
- *
  * @param name unique within the VM; consists of letters, digits and '-'
  * @param path the absolute path of the disk file (SHARED, LOCAL) or of the optional base image
- *     (EPHEMERAL, MIRRORED). A base image may also be a {@code ClusterImage#reference}
+ * (EPHEMERAL, MIRRORED). A base image may also be a reference to an image in the cluster's image
+ * store
  * @param format the format of the file at {@code path}: {@code raw} or {@code qcow2}. It may be
- *     empty in a request until a server has inspected the file, and is fixed once the VM exists
+ * empty in a request until a server has inspected the file, and cannot change once the VM exists
  * @param sizeMiB the minimum size of an EPHEMERAL or MIRRORED disk, or 0 for the size of the image
- *     or file
+ * or file
  * @param readOnly whether writes are forbidden, so that several VMs can share the disk; SHARED and
- *     LOCAL only
+ * LOCAL only
  * @param fastPath whether QEMU opens the local file itself, bypassing the storage daemon
  * @param preallocate if true, TRIM frees no space, and each copy of a MIRRORED disk reserves its
- *     full size
+ * full size
  */
 public record DiskSpec(
         String name,
@@ -29,9 +29,9 @@ public record DiskSpec(
         boolean fastPath,
         boolean preallocate) {
     /**
-     * The flash memory of a VM with Secure Boot. It is a mirrored disk, so it is replicated, backed
-     * up and retained with the other disks. Without a base image, it is initialized from the
-     * template that ships with the server's UEFI firmware.
+     * The flash device that holds the UEFI variables of a Secure Boot VM. It is a mirrored disk, so
+     * it is replicated, backed up and retained with the other disks. Without a base image, it is
+     * initialized from the template that ships with the server's UEFI firmware.
      */
     public static final DiskSpec UEFI_VARIABLES =
             new DiskSpec(
@@ -56,7 +56,6 @@ public record DiskSpec(
         this(name, kind, path, format, sizeMiB, false);
     }
 
-    /** Creates a virtio disk. */
     public DiskSpec(
             String name,
             DiskKind kind,
@@ -101,8 +100,8 @@ public record DiskSpec(
     }
 
     /**
-     * Returns whether Belay added the disk to store firmware state. The guest does not see it as a
-     * disk.
+     * Returns whether Belay added the disk to store UEFI variables or TPM state. The guest does not
+     * see it as a disk.
      */
     public boolean isFirmwareStorage() {
         return isUefiVariableStore() || isTpm();

@@ -32,7 +32,7 @@ public record Hardware(
     public static final String AUTO = "auto";
     public static final String NONE = "none";
 
-    /** The hardware of VMs that were created by Belay 0.2.0 or earlier. */
+    /** Hardware with no value set, as in VMs that were created by Belay 0.2.0 or earlier. */
     public static final Hardware UNSPECIFIED =
             new Hardware(
                     Optional.empty(),
@@ -47,7 +47,6 @@ public record Hardware(
         return cpuFlags.orElse(List.of());
     }
 
-    /** Returns a copy with the given CPU flags and the flags that they depend on. */
     public Hardware withCpuFlagsAndDependencies(List<String> flags) {
         return withCpuFlags(
                 Optional.of(CpuFlags.withDependencies(flags))
@@ -70,8 +69,8 @@ public record Hardware(
      */
     public Hardware resolve(Hardware base, Hardware generated) {
         return new Hardware(
-                        // Keep an existing CPU level. A newly generated level could be lower while
-                        // a server is down.
+                        // Keep an existing CPU level. A generated level depends on which servers
+                        // are up, so it could be lower than the existing level.
                         resolveValue(
                                 cpu,
                                 base.cpu

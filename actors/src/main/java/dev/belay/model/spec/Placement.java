@@ -7,11 +7,10 @@ import java.util.Optional;
 
 /**
  * Constraints and preferences for choosing a VM's server.
- *
  * @param only the allowed servers; if empty, all servers are allowed
  * @param prefer the servers to choose first
  * @param avoid the servers to choose last
- * @param antiAffinityGroup an anti-affinity group, whose VMs run on different servers if possible
+ * @param antiAffinityGroup VMs in the same group run on different servers if possible
  */
 public record Placement(
         List<ServerName> only,

@@ -14,30 +14,29 @@ import java.util.stream.Stream;
  * fixed while the VM runs. Some settings concern lockstep, in which a secondary copy of the VM runs
  * on another server and is synchronized at checkpoints.
  *
- * <p>Add any new record component at the end, and give it a default in {@link #of}. VMs that
- * predate the component get that default, so it must never change. See docs/developer/recipes.md
- * for the remaining steps.
- *
+ * <p>Add any new record component at the end, and give it a default in {@link #of}. Never change
+ * that default, because it also applies to VMs that predate the component. See
+ * docs/developer/recipes.md for the remaining steps.
  * @param priority 0 to 1000; higher priorities are placed first when capacity is short
  * @param latencyBudgetMillis the longest time that the guest's packets may wait for the next
- *     lockstep checkpoint; if empty, the servers' setting applies
+ * lockstep checkpoint; if empty, the servers' setting applies
  * @param guestAgent whether the VM has a channel to the guest agent
- * @param screen whether the guest has a graphics card, a keyboard and a mouse. A request may leave
- *     it empty; a stored VM with an empty value predates this setting
+ * @param screen whether the guest has a graphics card, a keyboard and a mouse. It is empty if a
+ * request omits it, or if a stored VM predates this setting
  * @param guestOs determines the clock and CPU settings
- * @param firmware UEFI needs a different machine type and keeps its variables in guest memory, so
- *     they survive a lockstep failover but not a cold start. With Secure Boot they are stored on a
- *     disk
+ * @param firmware BIOS or UEFI, which need different machine types. With Secure Boot, UEFI
+ * variables are stored on a disk. Otherwise they are kept in guest memory, so they survive a
+ * lockstep failover but not a cold start
  * @param cloudInit the configuration for the guest's first boot
  * @param secureBoot2023 whether each start adds Microsoft's 2023 certificates if they are missing.
- *     New VMs already have them
+ * New VMs already have them
  * @param vapic whether the VM has the option ROM that speeds up 32-bit Windows XP and 2003. With
- *     KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty,
- *     the VM predates this setting and has the ROM
+ * KVM, that ROM forces a secondary to page in its memory again after each checkpoint. If empty, the
+ * VM predates this setting and has the ROM
  * @param startAfter the VMs that should be up before this VM boots
  * @param adopted present if libvirt launches the VM, in which case the domain definition determines
- *     the virtual hardware
- * @param slots see {@link Slots}. In a request, the slots that the user chose
+ * the virtual hardware
+ * @param slots see {@link Slots}. A request contains only the slots that the user chose
  * @param bootOrder names of disks and CD drives; see {@link BootOrder}
  * @param bootOnce the CD drive to boot from, for the next start only
  */
@@ -117,8 +116,7 @@ public record VmSpec(
 
     /**
      * Returns a copy with the management settings of {@code other}. These settings affect only
-     * Belay's decisions and are invisible to the guest. They can therefore change while the guest
-     * runs, and need no support from a server.
+     * Belay's decisions and are invisible to the guest, so they can change while the guest runs.
      */
     public VmSpec withManagementSettingsOf(VmSpec other) {
         return withLevel(other.level)
@@ -133,7 +131,7 @@ public record VmSpec(
         return withLevel(newLevel);
     }
 
-    /** Returns whether the VM has at least one mirrored disk. */
+    /** Returns whether at least one disk is mirrored. */
     public boolean isMirrored() {
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.MIRRORED);
     }
@@ -142,6 +140,7 @@ public record VmSpec(
         return adopted.filter(domain -> domain.driver() == AdoptedDomain.Driver.XEN).isPresent();
     }
 
+    /** Returns whether QEMU opens any disk directly, bypassing the storage daemon. */
     public boolean usesFastPath() {
         return disks.stream().anyMatch(DiskSpec::fastPath);
     }
@@ -155,8 +154,8 @@ public record VmSpec(
     }
 
     /**
-     * Returns a copy with the existing VM's {@link #vapic} value, unless this spec explicitly
-     * changes the setting.
+     * Returns a copy that inherits {@link #vapic} from {@code existing}, unless this spec
+     * explicitly changes the setting.
      */
     public VmSpec withDefaultVapicOf(VmSpec existing) {
         return withVapic(
@@ -172,7 +171,6 @@ public record VmSpec(
         return withHardware(resolved).withDisks(Stream.concat(keptDisks, addedDisks).toList());
     }
 
-    /** Returns the index of the disk that stores the TPM's state, or empty if the VM has no TPM. */
     public Optional<Integer> tpmDiskIndex() {
         return mirroredDiskIndexes().stream().filter(i -> disks.get(i).isTpm()).findFirst();
     }
@@ -199,7 +197,8 @@ public record VmSpec(
     }
 
     /**
-     * Returns the indexes of the disks that lockstep rolls back at a takeover: all but the TPM's.
+     * Returns the indexes of the disks that lockstep rolls back at a takeover. Only the TPM disk is
+     * excluded.
      */
     public List<Integer> checkpointedDiskIndexes() {
         return IntStream.range(0, disks.size()).filter(i -> !disks.get(i).isTpm()).boxed().toList();
@@ -223,7 +222,8 @@ public record VmSpec(
     }
 
     /**
-     * Sets {@link CloudNetwork#refreshNetwork} if that value is empty and the VM uses cloud-init.
+     * Sets {@link CloudNetwork#refreshNetwork}, unless it is already set or the VM does not use
+     * cloud-init.
      */
     public VmSpec withDefaultNetworkRefresh(Optional<Boolean> refresh) {
         return cloudInit.isEmpty() || cloudNetwork.refreshNetwork().isPresent()
@@ -242,7 +242,10 @@ public record VmSpec(
         return disks.stream().anyMatch(disk -> disk.kind() == DiskKind.LOCAL);
     }
 
-    /** Returns whether the VM, once it has run, has disks that exist only on certain servers. */
+    /**
+     * Returns whether the VM keeps data on the servers' own storage. Such a VM is tied to certain
+     * servers after its first run.
+     */
     public boolean hasPersistentLocalDisks() {
         return isMirrored() || isPinnedByLocalDisk();
     }

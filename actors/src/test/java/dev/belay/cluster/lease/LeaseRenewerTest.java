@@ -52,8 +52,8 @@ class LeaseRenewerTest {
     }
 
     /**
-     * DOUBTED means that the cluster suspects a failure but has not fenced (excluded) the server.
-     * The server must retry without waiting for the renewal interval.
+     * DOUBTED means that the cluster suspects a failure but has not fenced the server. The server
+     * must retry without waiting for the renewal interval.
      */
     @Test
     void suspectServerIsNotTreatedAsFenced() {
@@ -89,7 +89,7 @@ class LeaseRenewerTest {
         try (var renewer = startRenewer(Duration.ofMillis(20))) {
             await().atMost(Duration.ofSeconds(60)).until(renewer::hasValidLease);
             int grantsBefore;
-            synchronized (renewer) { // The lock waits for any grant that is still being processed.
+            synchronized (renewer) { // Blocks until any grant in progress is done.
                 grantsBefore = grantedDeadlines.size();
             }
             renewer.awaitGrant(Duration.ofMinutes(1));

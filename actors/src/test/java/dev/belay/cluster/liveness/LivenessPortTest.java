@@ -32,7 +32,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 /**
  * Tests the liveness port over loopback sockets. Other nodes probe this port to check that a node
  * is running. They also use it to renew their leases when they cannot use their own journal (Raft
- * log).
+ * log). On the wire, "look" is the probe, "here" is its reply, and "remember" announces a cluster
+ * version.
  */
 class LivenessPortTest {
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -41,7 +42,7 @@ class LivenessPortTest {
 
     /**
      * The results of connecting to the node's own port and to the port of its replicas (VM
-     * processes).
+     * processes). If the node replies, the replica port is not probed and counts as SILENT.
      */
     record ProbeResult(ConnectResult node, ConnectResult replicas) {}
 
@@ -96,6 +97,7 @@ class LivenessPortTest {
         }
     }
 
+    /** {@code announce} returns the nodes that did not acknowledge the version. */
     @Test
     void persistsAnnouncedVersionBeforeAcknowledging() throws IOException {
         int port = freePort();
@@ -231,7 +233,7 @@ class LivenessPortTest {
     }
 
     /**
-     * The probe carries this notification because regular cluster connections can take minutes to
+     * The probe must report the removal, because regular cluster connections can take minutes to
      * recover after a partition.
      */
     @Test
@@ -315,8 +317,9 @@ class LivenessPortTest {
     }
 
     /**
-     * For example, this node's link to the Raft leader may be down while a peer can still reach the
-     * leader.
+     * The local journal can stop responding while the peers' journals still work, for example if
+     * this node loses its link to the Raft leader. The peer replies FENCED so that the test can
+     * tell who replied.
      */
     @Test
     void fallsBackToPeersWhenLocalJournalStopsResponding() throws Exception {

@@ -34,6 +34,7 @@ class PeerClockMonitorTest {
                 new NodeDirectory(BRAVO.name(), List.of(BRAVO)), port, localCountdown);
     }
 
+    /** The number 3 identifies the disarm period. */
     @Test
     void copiesRemainingDisarmTimeFromPeer() throws IOException {
         var peerCountdown = new DisarmCountdown();

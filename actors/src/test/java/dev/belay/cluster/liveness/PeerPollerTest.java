@@ -35,7 +35,10 @@ class PeerPollerTest {
             return Optional.of(reply).filter("valid"::equals);
         }
 
-        /** Returns false if the reply timed out, as it can on a busy machine. */
+        /**
+         * Makes the peer send this reply, and polls once. Returns false if the reply was not
+         * received, as can happen on a busy machine.
+         */
         boolean pollWithReply(LivenessPort peer, String reply) {
             peer.register(REQUEST, _ -> reply);
             lastReply = "";
@@ -68,7 +71,8 @@ class PeerPollerTest {
             assertThat(poller.cached(PEER.name())).contains("valid");
             assertThat(poller.cached(SELF.name())).isEmpty();
 
-            // An oversized reply fails with an IOException, like a lost connection.
+            // Simulate an unreachable peer: like a lost connection, an oversized reply causes an
+            // IOException.
             assertThat(poller.pollWithReply(peer, "x".repeat(NodeReport.MAX_LENGTH + 1))).isFalse();
             assertThat(poller.cached(PEER.name()).isPresent()).isEqualTo(keptIfUnreachable);
         }

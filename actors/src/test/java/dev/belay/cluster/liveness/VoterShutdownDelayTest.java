@@ -19,8 +19,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * A Raft voter delays its shutdown while VMs on other servers still need it for the quorum. In
- * these tests, alpha is the voter that shuts down.
+ * A Raft voter delays its shutdown while VMs on other servers need it for the quorum. In these
+ * tests, alpha is the voter that shuts down. Each node reports its status on a {@link
+ * LivenessPort}, so closing the port simulates a node that is down.
  */
 class VoterShutdownDelayTest {
     private static final Node ALPHA = node("alpha", Role.SERVER, 2);

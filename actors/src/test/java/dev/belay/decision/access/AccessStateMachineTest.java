@@ -117,7 +117,10 @@ class AccessStateMachineTest {
         assertThat(accounts.requiresAuthentication()).isTrue();
     }
 
-    /** Unused logins pile up, because closing a browser does not log out. */
+    /**
+     * Without a limit, unused sessions would pile up, because closing a browser does not log the
+     * user out. The test expects ten sessions for the phone and one for the laptop.
+     */
     @Test
     void keepsOnlyNewestSessionsPerDevice() {
         addUserAda();
@@ -175,7 +178,10 @@ class AccessStateMachineTest {
                 .hasValue(Reason.UNSUPPORTED);
     }
 
-    /** An admin can create users with access to all VMs, so the limit would have no effect. */
+    /**
+     * Limiting an admin would have no effect, because an admin can create users with access to all
+     * VMs.
+     */
     @Test
     void rejectsAdminLimitedToSomeVms() {
         var limited = new Permissions(Role.ADMIN, List.of("web*"));

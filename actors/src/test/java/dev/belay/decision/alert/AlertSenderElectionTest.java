@@ -7,6 +7,10 @@ import dev.belay.model.ServerName;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
+/**
+ * The arguments of {@code senderRole} are this node, whether it has a quorum, whether it is the
+ * Raft leader, the reachable nodes, and whether any node has undelivered alerts.
+ */
 class AlertSenderElectionTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");

@@ -14,7 +14,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Every node tracks the cluster's problems (concerns), but only one node at a time sends alerts.
+ * Tests when a {@link Concern} (a problem in the cluster) causes an alert. Every node tracks the
+ * concerns, but only one node at a time sends alerts. That node is the sender.
  */
 class AlertTrackerTest {
     private static final Instant START = Instant.parse("2026-12-23T03:00:00Z");
@@ -104,10 +105,7 @@ class AlertTrackerTest {
         assertThat(node.sentTitles).hasSize(1);
     }
 
-    /**
-     * Recent alerts may not have been sent, because the previous sender may be the server that
-     * failed.
-     */
+    /** The previous sender may have failed before it could send the most recent alerts. */
     @Test
     void newSenderSendsRecentAlertsButNotOldAlerts() {
         var node = new SimulatedNode();
@@ -152,8 +150,8 @@ class AlertTrackerTest {
     }
 
     /**
-     * VMs a and b share one problem, which is named after a. Once a is repaired, the problem is
-     * named after b.
+     * Two VMs share one concern, whose ID contains the first VM's name. Once that VM is repaired,
+     * the ID contains the second VM's name.
      */
     @Test
     void alertsAgainWhenConcernIdChanges() {

@@ -7,8 +7,8 @@ import java.time.Instant;
 import org.junit.jupiter.api.Test;
 
 /**
- * A backup has two kinds of lock: a pin protects it while it is in use, and a removal lock precedes
- * its deletion.
+ * A backup can be locked in two ways: it is pinned while it is in use, and it gets a removal lock
+ * before it is deleted.
  */
 class BackupLocksTest {
     private static final Instant NOW = Instant.EPOCH;
@@ -23,6 +23,7 @@ class BackupLocksTest {
         return false;
     }
 
+    /** A removal lock also covers other paths to the same backup, such as /link/web-1. */
     @Test
     void removalLockKeepsExistingPinsAndRejectsNewPins() {
         assertThat(tryLock(NOW, "early", "/b/web-1", false)).isTrue();

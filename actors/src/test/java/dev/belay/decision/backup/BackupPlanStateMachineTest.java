@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 
 class BackupPlanStateMachineTest {
     private static final VmName WEB = new VmName("web");
+    /** Runs at 02:30 and keeps 7 backups. */
     private static final DailySchedule NIGHTLY =
             new DailySchedule("/backup", 7, 2, 30, "Europe/Berlin");
     private static final Instant PLAN_CREATED_AT = inBerlin("2027-03-26T15:00");

@@ -18,7 +18,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests which copies of a replicated VM's disks can be the source of a backup. A {@code ReplicaId}
- * identifies one instance of the VM on one server.
+ * identifies one instance of the VM on one server, and a {@code DiskState} lists the servers whose
+ * copies are up to date.
  */
 class CompleteDiskCopiesTest {
     private static final VmName WEB = new VmName("web");

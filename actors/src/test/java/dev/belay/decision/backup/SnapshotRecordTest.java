@@ -25,6 +25,10 @@ class SnapshotRecordTest {
                 .containsExactly(secondAttempt);
     }
 
+    /**
+     * A snapshot is presumed to have failed when its server is unreachable, but the server may have
+     * saved it anyway.
+     */
     @Test
     void successOverridesPresumedFailureInEitherOrder() {
         var saved = firstAttempt.savedIn(ALPHA, "/s/web-1");

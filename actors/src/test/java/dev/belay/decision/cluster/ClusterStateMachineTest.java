@@ -20,8 +20,10 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests the two cluster-wide settings: whether automatic failover is armed (enabled), and the lease
- * terms (the timing of server leases).
+ * Tests the two cluster-wide settings: whether automatic failover is enabled (armed), and the
+ * timing of server leases (the lease terms). An operator can disarm failover for a limited period.
+ * These periods are numbered from 1. Proposed lease terms replace existing terms only if the
+ * proposal's boolean argument is true.
  */
 class ClusterStateMachineTest {
     private static final Duration HALF_HOUR = Duration.ofMinutes(30);
@@ -91,8 +93,8 @@ class ClusterStateMachineTest {
     }
 
     /**
-     * The elapsed time can be negative if another node, whose clock is behind, takes over the
-     * countdown.
+     * Another node may take over the countdown. If that node's clock is behind, the elapsed time
+     * can be negative.
      */
     @ParameterizedTest(name = "{0} after disarming: {1} remaining")
     @CsvSource({

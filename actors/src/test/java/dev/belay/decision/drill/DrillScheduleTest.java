@@ -17,8 +17,8 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * A drill tests failover by isolating a server. These tests cover which node starts a scheduled
- * drill, and when the drill is skipped.
+ * Tests which node starts a scheduled drill (a failover test that isolates a server), and when the
+ * drill is skipped.
  */
 class DrillScheduleTest {
     private static final Instant NOW = Instant.parse("2026-12-23T03:00:00Z");

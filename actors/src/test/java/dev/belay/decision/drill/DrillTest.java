@@ -28,6 +28,8 @@ import org.junit.jupiter.api.Test;
  * Tests failover drills. A drill isolates a server (stage {@code CUT}), waits for it to rejoin
  * ({@code RETURNING}) and then ends ({@code BACK}). It compares each VM's actual outcome with the
  * forecast.
+ *
+ * <p>The two flags of {@link Drill#update} are {@code isReconnected} and {@code isTimedOut}.
  */
 class DrillTest {
     private static final Present LOCKSTEP_VM = lockstepVm("twin", ALPHA, GAMMA);
@@ -63,6 +65,7 @@ class DrillTest {
                 HEALTHY_CLUSTER.forecastLossOf(ALPHA), HEALTHY_CLUSTER.build().vms(), NOW);
     }
 
+    /** RUNS_ON means that the VM kept running, and BOOTS that it was restarted. */
     @Test
     void recordsOutcomeOfEachAffectedVm() {
         var drill =
@@ -145,8 +148,9 @@ class DrillTest {
     }
 
     /**
-     * Disarming suspends automatic recovery. Even if no VM had to restart, the redundancy lost in
-     * the drill would not be restored.
+     * A drill is refused while automatic recovery is suspended (disarmed), because the cluster
+     * would not restore the redundancy that the drill removes. This applies even to a server that
+     * runs no VM.
      */
     @Test
     void refusesWhileDisarmed() {

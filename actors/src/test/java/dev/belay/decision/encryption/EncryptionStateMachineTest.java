@@ -98,10 +98,7 @@ class EncryptionStateMachineTest {
                 .isInstanceOf(Rejected.class);
     }
 
-    /**
-     * The join token is sent in plaintext and stays valid for retries, so an eavesdropper could
-     * replay it.
-     */
+    /** A join token stays valid for retries, so anyone who obtains it could replay the join. */
     @Test
     void replayedJoinCannotReplaceKey() {
         applySuccessfully(new EncryptionInput.SetEnabled(true));
@@ -118,8 +115,8 @@ class EncryptionStateMachineTest {
     }
 
     /**
-     * While the plaintext ports are open, some node may still lack WireGuard, so a new node must be
-     * able to use plaintext.
+     * While the plaintext ports are open, some node may still lack WireGuard. A new node needs
+     * plaintext to reach such a node.
      */
     @Test
     void newNodeStartsEncryptedOnlyIfPlaintextPortsAreClosed() {

@@ -13,8 +13,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how nodes join the cluster, leave it and become Raft voters. A node is either a server,
- * which runs VMs, or a witness, which only votes.
+ * Tests how nodes join the cluster, leave it and become Raft voters. Each voter except the first
+ * has a unique number in its ID, as in {@code bravo.2}. The helper methods return the rejection
+ * message, so an empty result means success.
  */
 class MembershipStateMachineTest {
     private static final Instant START = Instant.parse("2026-12-01T12:00:00Z");
@@ -196,7 +197,6 @@ class MembershipStateMachineTest {
         return members.nodes().stream().filter(Member::hasVote).map(Member::raftId).toList();
     }
 
-    /** Applies the input and returns the rejection message, if any. */
     private Optional<String> submit(MembershipInput input) {
         return switch (MembershipStateMachine.decide(members, now, input)) {
             case Decision.Accepted<MembershipEvent, Void>(var events, _) -> {

@@ -13,8 +13,8 @@ import java.util.function.LongUnaryOperator;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how the delay between COLO checkpoints adapts to the time for which each checkpoint pauses
- * the guest. The budget is the preferred delay.
+ * Tests that the delay between COLO checkpoints adapts to the length of the guest's checkpoint
+ * pauses.
  */
 class CheckpointDelayPolicyTest {
     private static final Duration PREFERRED_DELAY = Duration.ofMillis(400);

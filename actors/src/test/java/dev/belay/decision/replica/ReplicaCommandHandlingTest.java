@@ -45,9 +45,10 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how a replica (one VM's instance on a server) handles each command in each phase. Every
- * instance has a {@code ReplicaId} with an increasing epoch; the replica under test has epoch 7. A
- * server never starts an epoch at or below its persisted epoch floor.
+ * Tests how a replica (one VM's process on a server) handles each command in each phase. Each new
+ * replica of a VM gets a higher epoch. The replica under test is {@code ALPHA_REPLICA}, with epoch
+ * 7. A server persists an epoch floor, and never starts a replica at or below it. {@code
+ * NotifyEntity} sends a report to the VM's supervisor.
  */
 class ReplicaCommandHandlingTest {
     private static final ReplicaId OLDER_REPLICA = replicaIdWithEpoch(EPOCH_6);
@@ -300,8 +301,8 @@ class ReplicaCommandHandlingTest {
         }
 
         /**
-         * Once lockstep is recorded, the two replicas extend each other's deadlines. That must not
-         * happen with the wrong peer.
+         * Once lockstep is recorded, the peer may extend this replica's watchdog deadline, which
+         * keeps the guest running. A former peer must not get that permission.
          */
         @Test
         void recordsLockstepOnlyForCurrentPeer() {

@@ -45,11 +45,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Tests how a server manages a replica, which is its instance of one VM.
+ * Tests how a server manages a replica, which is one VM's process on that server. {@code
+ * NotifyEntity} sends a report to the actor that supervises the VM.
  *
- * <p>Each instance has a {@code ReplicaId} with an increasing epoch (E6, E7 and so on). The server
- * never starts an epoch at or below its epoch floor. A primary replica can sync with a secondary on
- * another server to form a pair, and "goes solo" when it continues without that peer.
+ * <p>Each new replica has a higher epoch. The local {@code ALPHA_REPLICA} has epoch 7, and the
+ * remote {@code BETA_REPLICA} has epoch 8. The <em>epoch floor</em> is the highest epoch that the
+ * server has acted on. The server persists this floor, and starts only replicas with a higher
+ * epoch.
+ *
+ * <p>A primary replica forms a pair by syncing with a secondary on another server. A replica
+ * <em>goes solo</em> when it continues without its peer.
  */
 class ReplicaStateMachineTest {
     private static final ReplicaId OLDER_REPLICA =
@@ -367,8 +372,9 @@ class ReplicaStateMachineTest {
     }
 
     /**
-     * The guest may still be paused. It resumes only by going solo, so the report is repeated until
-     * then.
+     * The failed sync may have left the guest paused. The guest resumes only when the primary goes
+     * solo. The lost-peer report leads to that step, so the report is repeated until the primary
+     * has gone solo.
      */
     @Test
     void keepsReportingLostPeerWhenFailedSyncCannotBeRolledBack() {
@@ -493,7 +499,10 @@ class ReplicaStateMachineTest {
         assertThat(solo.commands()).containsExactly(new NotifyEntity(diskFailed));
     }
 
-    /** The hypervisor tracks the sync's progress, so repeating the command is safe. */
+    /**
+     * Repeating the sync command is safe, because the hypervisor still has the sync's progress
+     * after the node restarts.
+     */
     @Test
     void resumesSyncAfterNodeRestart() {
         var transition =

@@ -8,8 +8,12 @@ import dev.belay.decision.Component.Kind;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests when the reported health of a hardware component follows its sensor readings. */
+/** Tests how sensor readings change the reported health of a hardware component. */
 class ComponentStateMachineTest {
+    /**
+     * The number of consecutive healthy readings that a component needs to recover from its first
+     * failure.
+     */
     private static final int RECOVERY_POLLS = ComponentStateMachine.RECOVERY_POLLS;
 
     private ComponentStateMachine stateMachine = ComponentStateMachine.INITIAL;

@@ -32,8 +32,19 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Tests how a server joins and leaves the cluster. Each admission gives the server a new
- * incarnation (generation number: I1, I2, I3). Before that, the server must clean up its previous
- * incarnation by killing all of its VMs.
+ * incarnation (generation number). Before that, the server must clean up, that is, kill the VMs of
+ * the previous incarnation. A restarted node process begins by reattaching to any running VMs.
+ * During a shutdown, the server signs off: it reports that its VMs have stopped. {@code
+ * HoldLease(NONE)} stops lease renewal.
+ *
+ * <p>The boolean arguments are:
+ * <ul>
+ * <li>Joining, Join and Persist: {@code cleanedUp}
+ * <li>CleanUp: {@code fenced}
+ * <li>CleaningUp and FinalCleanup: {@code inProgress}
+ * <li>KillAllReplicas: {@code isNewToCluster}
+ * <li>Reattaching: {@code cleanedUp} and {@code rebooted}
+ * </ul>
  */
 class IncarnationStateMachineTest {
     private static Transition<IncarnationState, IncarnationCommand> decide(
@@ -74,8 +85,9 @@ class IncarnationStateMachineTest {
     }
 
     /**
-     * Only the reply to a join request shows whether old disks must be set aside. The server
-     * therefore persists nothing, and repeats the request at its next start.
+     * The server shuts down before it receives the reply to its join request. Only that reply shows
+     * whether old disks must be set aside. The server therefore persists nothing, and repeats the
+     * request at its next start.
      */
     @Test
     void shutdownBeforeFirstAdmissionDefersDecisionAboutOldDisks() {

@@ -10,7 +10,11 @@ import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Tests how a node detects that it is cut off from all other servers. */
+/**
+ * Tests how a node detects that it is cut off from all other servers. The first argument of {@code
+ * isIsolated} is whether the node has a quorum. Each server is probed on two ports, and {@code
+ * SILENT} means that a probe timed out.
+ */
 class IsolationCheckTest {
     private static final ServerLiveness.Moment NOW =
             new ServerLiveness.Moment(Duration.ZERO, Instant.EPOCH);

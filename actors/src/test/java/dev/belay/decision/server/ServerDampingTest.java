@@ -33,10 +33,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests the limits on automatic action against a server. Maintenance mode exempts planned outages.
- * Quarantine applies to a server that fails repeatedly. Fencing (excluding a failed server) is
- * suspended when most servers fail at once, unless an operator confirms that the server is powered
- * off.
+ * Tests damping, the rules that keep the cluster from overreacting to server failures. Outages
+ * during maintenance do not count as failures. A server that fails repeatedly is quarantined until
+ * a cooldown has passed. When most servers fail at once, automatic fencing is suspended, and a
+ * server is fenced only if an operator confirms that it is powered off.
  */
 class ServerDampingTest {
     private static final FailureHistory QUARANTINED =
@@ -206,8 +206,8 @@ class ServerDampingTest {
         }
 
         /**
-         * A server that was only suspected of failure never has to rejoin, so its cooldown must
-         * start when it responds again.
+         * The cooldown normally starts when a server rejoins. A server that was only suspected of
+         * failure never has to rejoin, so its cooldown must start when it responds again.
          */
         @Test
         void beginsAfterRepeatedSuspicions() {
@@ -244,8 +244,8 @@ class ServerDampingTest {
         }
 
         /**
-         * This happens after a cluster-wide power failure, when no node was up to detect the
-         * outage.
+         * A reboot goes undetected in a cluster-wide power failure, because no node is up to notice
+         * it.
          */
         @Test
         void undetectedRebootDoesNotCountAsFailure() {

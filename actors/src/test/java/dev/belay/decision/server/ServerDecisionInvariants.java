@@ -9,8 +9,8 @@ import dev.belay.model.Incarnation;
  * Invariants that every accepted decision of the server state machine must satisfy.
  *
  * <p>A server gets a new incarnation (generation number) each time it is admitted to the cluster.
- * That requires a fencing proof, which is evidence that the previous incarnation no longer runs any
- * VM.
+ * Readmission requires a fencing proof, which is evidence that the previous incarnation no longer
+ * runs any VM.
  */
 public final class ServerDecisionInvariants {
     private ServerDecisionInvariants() {}
@@ -82,6 +82,10 @@ public final class ServerDecisionInvariants {
         }
     }
 
+    /**
+     * A server can supply its own proof by reporting that it runs no VMs. It does so with {@code
+     * SignedOff}, or by joining with {@code cleanedUp} set.
+     */
     private static boolean isFencingProof(ServerInput input, Incarnation incarnation) {
         return switch (input) {
             case ServerInput.LeaseExpired(var expiredIncarnation, _, _, _) ->

@@ -38,8 +38,9 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests fencing proofs, which show that one incarnation (generation) of a server no longer runs any
- * VM. Also tests which status reports from a server are stored.
+ * Tests fencing proofs and the storage of a server's status reports. A server gets a new
+ * incarnation each time it is admitted to the cluster. A fencing proof shows that one incarnation
+ * no longer runs any VM. The server under test is in incarnation 2, with the boot ID "boot-b".
  */
 class ServerFencingProofTest {
     private static final ServerInput AGENT_CONFIRMED_OFF =
@@ -66,8 +67,8 @@ class ServerFencingProofTest {
     }
 
     /**
-     * A power-off confirmation is still useful at this point. A VM that runs on two servers in
-     * lockstep can keep running without a lease (safety.md 14).
+     * A power-off confirmation is useful even after the lease has expired, because a lockstep VM
+     * can keep running without a lease (safety.md 14).
      */
     @Nested
     class AfterLeaseExpiry {
@@ -119,7 +120,8 @@ class ServerFencingProofTest {
     }
 
     /**
-     * A message from the server shows that it is powered on, but its lease has expired nonetheless.
+     * A join request shows that the server is powered on, which does not contradict the expiry of
+     * its lease.
      */
     @Test
     void joinRequestDoesNotVoidLeaseExpiryProof() {

@@ -19,10 +19,15 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Tests when a server is declared lost. The inputs are cluster heartbeats and probes of two ports:
- * the port of the Belay node process, and the port of the replicas (VM processes).
+ * Tests when a server is declared lost. The inputs are cluster heartbeats and the results of
+ * probing two ports: the port of the Belay node process, and the port of the replicas (VM
+ * processes).
  */
 class ServerLivenessTest {
+    /**
+     * In order: the timeout for unanswered probes, the restart grace period, and the timeout for a
+     * node's absence from the cluster. The last value also serves as the startup grace period.
+     */
     private static final Timeouts TIMEOUTS =
             new Timeouts(Duration.ofMillis(300), Duration.ofMillis(2500), Duration.ofSeconds(15));
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -171,8 +176,8 @@ class ServerLivenessTest {
                             .setHeartbeats(1800, false)
                             .probeRepeatedly(
                                     2100, 16_000, ConnectResult.ANSWERED, ConnectResult.SILENT);
-            // The timeout covers the time that two nodes may need to reconnect after a long
-            // partition.
+            // The process gets 150 s to rejoin, because two nodes may need that long to reconnect
+            // after a long partition.
             assertThat(timeline.verdictAt(152_100)).isEqualTo(Verdict.Wait.class);
             assertThat(timeline.verdictAt(152_101)).isEqualTo(Verdict.Lost.class);
             assertThat(timeline.evidence())

@@ -36,14 +36,18 @@ import org.junit.jupiter.api.Test;
 /**
  * Tests the lifecycle of a server.
  *
- * <p>Each admission to the cluster gives the server a new incarnation (generation number: I1, I2,
- * I3). A lost server is fenced, and its VMs may start elsewhere once there is a fencing proof:
- * evidence that the incarnation runs no VMs. Examples are lease expiry, a power-off by a fence
- * agent, and a cleanup in which the server kills its own VMs.
+ * <p>Each admission to the cluster gives the server a new incarnation (generation number). A lost
+ * server is fenced. Its VMs may start elsewhere only after a fencing proof, which shows that the
+ * incarnation runs no VMs. Proofs include an expired lease, a power-off by a fence agent, and a
+ * cleanup in which the server kills its own VMs.
  */
 public class ServerStateMachineTest {
     public static final Server SERVER =
             new Server(ALPHA, INCARNATION_2, "boot-b", 4096, Optional.of(Samples.LEASE_TERMS));
+    /**
+     * This wait has no suspicion ID, because the server is already being fenced rather than merely
+     * suspected.
+     */
     static final ServerAction AWAIT_LEASE_EXPIRY =
             new ServerAction.AwaitLeaseExpiry(
                     INCARNATION_2,
@@ -137,6 +141,7 @@ public class ServerStateMachineTest {
                                         decide(FENCED_BY_AGENT, joinRequest("boot-b", INCARNATION_2, false)))
                                 .events());
 
+        /** A join request with an unchanged boot ID shows that the server was never powered off. */
         @Test
         void joinRequestVoidsProofAndStartsWaitForLeaseExpiry() {
             assertThat(
@@ -186,7 +191,10 @@ public class ServerStateMachineTest {
                     .isInstanceOf(Fenced.class);
         }
 
-        /** A reboot or a confirmed cleanup also proves that the old incarnation runs nothing. */
+        /**
+         * The fence agent's proof stays valid, because a reboot or a confirmed cleanup does not
+         * contradict it.
+         */
         @Test
         void rejoinAfterRebootOrCleanupDoesNotVoidProof() {
             assertThat(decide(FENCED_BY_AGENT, joinRequest("boot-c", INCARNATION_2, false)))
@@ -253,8 +261,8 @@ public class ServerStateMachineTest {
         }
 
         /**
-         * The cluster admitted I2, but the server rebooted before it received that reply. Its join
-         * requests therefore still carry I1.
+         * The cluster admitted incarnation 2, but the server rebooted before it received that
+         * reply. Its join requests therefore carry incarnation 1.
          */
         @Test
         void admitsRebootedServerThatMissedItsPreviousAdmission() {
@@ -383,8 +391,8 @@ public class ServerStateMachineTest {
     }
 
     /**
-     * The wait is based on the lease terms (duration and margin) recorded for the lost server. The
-     * node that waits may be configured with a shorter lease.
+     * The wait uses the lease duration and margin that were recorded for the lost server, because
+     * the waiting node's own lease may be shorter.
      */
     @Nested
     class LeaseExpiryWait {
@@ -531,7 +539,10 @@ public class ServerStateMachineTest {
             assertThat(decision.events()).isEmpty();
         }
 
-        /** The fence agent is not called again, because the server may already have rebooted. */
+        /**
+         * The fence agent is not called again, because it could power off a server that has already
+         * rebooted.
+         */
         @Test
         void awaitsLeaseExpiryAgainAfterSupervisorRestart() {
             assertThat(ServerStateMachine.pendingActions(FENCING))

@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * A server that stops responding first becomes suspect. If it has not responded by the time its
- * lease expires, it is fenced, which allows its VMs to start elsewhere. Each suspicion has a number
- * that identifies its wait.
+ * lease expires, it is fenced, which allows its VMs to start elsewhere. Suspicions are numbered, so
+ * that each lease expiry can be matched to its suspicion.
  */
 class ServerSuspicionTest {
     private static final List<Evidence> EVIDENCE =
@@ -41,6 +41,12 @@ class ServerSuspicionTest {
             lostInput(1, true, false, FencingMode.AFTER_LEASE_EXPIRY, 7);
     private static final Suspect SUSPECT = new Suspect(LIVE, 7, EVIDENCE);
 
+    /**
+     * Returns a report that the server is lost.
+     * @param unreachableCount how many of the two servers are unreachable
+     * @param onlyUnreachablePairs whether the server hosts only lockstep VMs whose other server is
+     * unreachable too
+     */
     private static ServerInput.Lost lostInput(
             int unreachableCount,
             boolean failoverEnabled,
@@ -58,6 +64,11 @@ class ServerSuspicionTest {
                 suspicionId);
     }
 
+    /**
+     * Returns the input for an expired lease.
+     * @param recheck the result of checking the server again after the wait, or empty if the server
+     * is no longer lost
+     */
     private static ServerInput.LeaseExpired leaseExpired(
             long suspicionId, Optional<ServerInput.Lost> recheck) {
         return new ServerInput.LeaseExpired(INCARNATION_2, suspicionId, "lease expired", recheck);
@@ -137,7 +148,10 @@ class ServerSuspicionTest {
                 .contains(new ServerAction.CallFenceAgent(ALPHA, INCARNATION_2));
     }
 
-    /** The lease may have been renewed between the two suspicions. */
+    /**
+     * The earlier expiry proves nothing, because the server may have renewed its lease between the
+     * two suspicions.
+     */
     @Test
     void ignoresLeaseExpiryOfEarlierSuspicion() {
         assertThat(decide(SUSPECT, leaseExpired(6, Optional.of(LOST)))).isInstanceOf(Ignored.class);

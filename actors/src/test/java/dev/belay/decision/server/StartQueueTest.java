@@ -19,8 +19,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests the order in which a server starts its VMs. The queue helpers return the names of the VMs
- * whose start commands are dispatched.
+ * Tests the order in which a server starts its VMs. The helper methods {@code enqueue}, {@code
+ * finish} and {@code apply} return the names of the VMs that the queue lets start as a result.
  */
 class StartQueueTest {
     private static final Duration HALF_TIMEOUT = StartQueue.SLOT_TIMEOUT.dividedBy(2);
@@ -28,6 +28,7 @@ class StartQueueTest {
     private Duration now = Duration.ofHours(1);
     private StartQueue queue = StartQueue.withConcurrencyLimit(1);
 
+    /** Returns a start command in epoch 7. A higher number means a higher priority. */
     private static StartReplica startCommand(String vm, int priority) {
         return startCommand(vm, priority, 7);
     }
@@ -104,7 +105,9 @@ class StartQueueTest {
         assertThat(enqueue(startCommand("c", 5))).isEmpty();
     }
 
-    /** For example, a start is slow if a failed server still holds the lock on the VM's disk. */
+    /**
+     * A start can be slow, for example while a failed server still holds the lock on the VM's disk.
+     */
     @Test
     void slowStartReleasesSlotAfterTimeout() {
         enqueue(startCommand("stuck", 5));
@@ -121,8 +124,9 @@ class StartQueueTest {
     }
 
     /**
-     * A start command is resent until it gets a reply. A waiting VM keeps its position, and the
-     * command for a started VM bypasses the queue.
+     * A start command is resent until it gets a reply. If the VM is still waiting, the repeated
+     * command does not change its position. If the VM has started, the repeated command bypasses
+     * the queue.
      */
     @Test
     void repeatedCommandIsNotQueuedTwice() {

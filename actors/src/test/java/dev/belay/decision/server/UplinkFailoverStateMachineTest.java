@@ -20,7 +20,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * When a server's uplink (its NIC to the client network) fails, the server tunnels its guests'
- * traffic through another server. That server is the lender, and it tracks each tunnel as a loan.
+ * traffic through another server, called the uplink lender. The lender tracks each tunnel as an
+ * uplink loan.
  */
 class UplinkFailoverStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
@@ -31,6 +32,10 @@ class UplinkFailoverStateMachineTest {
     private UplinkFailoverState state = new Direct();
     private List<UplinkFailoverCommand> commands = List.of();
     private List<ServerName> otherServers = List.of(BRAVO, CHARLIE);
+    /**
+     * Each poll offers a new tunnel ID, so a tunnel's ID is the number of the poll that requested
+     * it.
+     */
     private int lastTunnelId;
 
     private void submit(UplinkFailoverInput input) {
@@ -167,6 +172,7 @@ class UplinkFailoverStateMachineTest {
         assertThat(commands).containsExactly(new RestoreGuestRoute("br0"));
     }
 
+    /** A degraded uplink has a link but cannot reach the gateway. */
     @Test
     void uplinkLenderMustReachGatewayWhenRequesterCannot() {
         periodicPoll(Health.DEGRADED);

@@ -13,9 +13,12 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 /**
- * Counts how many servers vanished (became unreachable) at about the same time as alpha, out of a
- * total. A high count points to a network failure, in which case alpha must not be treated as
+ * Tests the count of servers that vanished (became unreachable) at about the same time as server
+ * alpha. If many vanish together, the network has probably failed, so alpha must not be treated as
  * failed.
+ *
+ * <p>{@code new VanishedServerCount(2, 3)} means that two of three servers vanished. Each count is
+ * taken at second 100.
  */
 class VanishedServerCountTest {
     private static final Duration WINDOW = Duration.ofSeconds(10);
@@ -100,7 +103,10 @@ class VanishedServerCountTest {
                 .isEqualTo(new VanishedServerCount(2, 3));
     }
 
-    /** The missing heartbeats were a false alarm of the failure detector. */
+    /**
+     * If a server misses heartbeats but answers probes, the failure detector has raised a false
+     * alarm.
+     */
     @Test
     void serverThatKeptRespondingToProbesDoesNotCount() {
         var responding = withProbeResult(HEALTHY, ConnectResult.ANSWERED, 2);
@@ -123,7 +129,7 @@ class VanishedServerCountTest {
         assertThat(countWithBeta(afterOutage(50, 99))).isEqualTo(new VanishedServerCount(1, 3));
     }
 
-    /** Returns the count at second 100, given that alpha has been unreachable since second 80. */
+    /** Returns the count, given that alpha has been unreachable since second 80. */
     private static VanishedServerCount countWithBeta(ServerLiveness beta) {
         return countWithBeta(80, beta);
     }

@@ -13,7 +13,11 @@ import static org.assertj.core.api.Assertions.tuple;
 import dev.belay.decision.status.VmForecast.Outcome;
 import org.junit.jupiter.api.Test;
 
-/** Tests the forecast of what would happen to each VM if a server failed. */
+/**
+ * Tests the forecast of what would happen to each VM if a server failed. A VM may keep running
+ * where it is ({@code RUNS_ON}), continue on its secondary ({@code TAKEN_OVER}), restart elsewhere
+ * ({@code BOOTS}), be paused ({@code STANDS_STILL}) or stay down.
+ */
 class FailureForecasterTest {
     private static final ObservedClusterBuilder CLUSTER =
             new ObservedClusterBuilder()

@@ -133,6 +133,7 @@ class HealthSummaryTest {
                 });
     }
 
+    /** A concern of the kind {@code VOTES} is about the quorum. */
     @Test
     void reportsVmsAsPossiblyDownWhenQuorumIsLost() {
         var healthSummary =

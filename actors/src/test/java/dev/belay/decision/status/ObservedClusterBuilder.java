@@ -45,7 +45,8 @@ import java.util.stream.Stream;
 
 /**
  * Builds an {@link ObservedCluster} for tests. The cluster has three servers (alpha, beta and
- * gamma), all of which are Raft voters.
+ * gamma), all of which are Raft voters. A VM is given as a {@link Present}, which is the state of
+ * an existing VM.
  */
 public final class ObservedClusterBuilder {
     private static final int SERVER_MEMORY_MIB = 8192;
@@ -64,6 +65,7 @@ public final class ObservedClusterBuilder {
         return this;
     }
 
+    /** Adds a period during which automatic failover is turned off. */
     public ObservedClusterBuilder withDisarmPeriod(DisarmPeriod period) {
         disarmPeriod = Optional.of(period);
         return this;

@@ -17,6 +17,7 @@ class RestartRulesTest {
         assertThat(RestartRules.checkNotDisarmed(false)).isEmpty();
     }
 
+    /** "Raising" is the API's name for the syncing state. */
     @Test
     void delaysUpdateWhileAnyVmIsSyncing() {
         var stableVm = new Vm("web", "Lockstep", "", "alpha", false);

@@ -116,7 +116,10 @@ public final class AccountCommands {
             });
         }
 
-        /** Scripts read the invitation from stdout, so the hint goes to stderr. */
+        /**
+         * Prints the invitation, whose code is in the JSON field "word". The hint about the web
+         * console goes to stderr, because scripts parse stdout.
+         */
         private static void printInvitation(Session session, String name, JsonNode invitation) {
             session.println(
                     "%s can use this invitation once, within 24 hours:  belay login %s %s"

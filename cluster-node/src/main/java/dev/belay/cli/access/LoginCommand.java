@@ -129,9 +129,9 @@ public final class LoginCommand implements Callable<Integer> {
     }
 
     /**
-     * Returns the fingerprint of the node's self-signed certificate, if it uses one. The
-     * fingerprint comes from the invitation code, {@code --fingerprint} or an earlier login.
-     * Otherwise the user must confirm it.
+     * Returns the fingerprint to pin if the node uses a self-signed certificate. The fingerprint
+     * comes from the invitation code, {@code --fingerprint} or an earlier login. If none of these
+     * provides it, the user must confirm the fingerprint that the node presents.
      */
     private Optional<Fingerprint> fingerprintToPin(URI nodeUri, BufferedReader stdin)
             throws IOException {
@@ -246,7 +246,6 @@ public final class LoginCommand implements Callable<Integer> {
         return " for %d days".formatted(remaining.plusHours(12).toDays());
     }
 
-    /** Returns the console, or empty if the command is not running interactively. */
     private static Optional<Console> terminal() {
         return Optional.ofNullable(System.console()).filter(Console::isTerminal);
     }

@@ -18,8 +18,8 @@ public final class LogoutCommand extends ApiCommand implements Callable<Integer>
     @Override
     public Integer call() {
         return connection.run(cli -> {
-            // Delete the saved login first, in case the node is down or has already ended the
-            // session.
+            // Delete the saved login first, so that it is removed even if the request below fails.
+            // The node may be down, or may already have ended the session.
             connection.deleteSavedLogin();
             var response = cli.client().sendWithoutBody("DELETE", "/session");
             cli.printSummary(response, () -> "You are logged out.");

@@ -74,7 +74,7 @@ public record BackupList(Session session) {
         return directory.isEmpty() ? row.path("name").asText() : directory;
     }
 
-    /** Removes a listed backup or snapshot, even if its VM has been deleted since. */
+    /** Removes a listed backup or snapshot, even if its VM was deleted after the listing. */
     public ApiClient.Response remove(JsonNode row) throws InterruptedException {
         return session.client()
                 .sendWithoutBody(

@@ -38,7 +38,7 @@ public final class BackupPin implements AutoCloseable {
                             "PUT", apiPath + "?folder=" + ApiPaths.encode(directory.toString()));
         } catch (CliException e) {
             // Continue without a pin if the node is too old (0.3.0 or earlier) or denies
-            // permission. The restore has its own permission check.
+            // permission. The restore request has its own permission check.
             if (!Set.of("unknown-path", "forbidden").contains(e.code())) {
                 throw e;
             }

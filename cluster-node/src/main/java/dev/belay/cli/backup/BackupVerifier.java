@@ -31,7 +31,7 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
         this(err, new HashMap<>());
     }
 
-    /** Fails unless the path is a directory that this user can read. */
+    /** Returns the path as a backup directory, or throws if this user cannot read it. */
     public static BackupDirectory requireReadable(Path directory) {
         var path = directory.toAbsolutePath().normalize();
         if (Files.isDirectory(path) && !Files.isReadable(path)) {
@@ -91,8 +91,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
     }
 
     /**
-     * Returns a message that points the user to the newest undamaged backup of the same VM in the
-     * same cluster.
+     * Returns a message that points the user to the newest backup of the same VM and cluster in
+     * which verification finds no damage. That backup may have no checksums.
      */
     public String lastGoodBackupHint(BackupDirectory damaged) {
         var clusterId = damaged.origin().map(BackupManifest.Origin::clusterId);
@@ -111,8 +111,8 @@ public record BackupVerifier(PrintWriter err, Map<Path, Optional<String>> result
                                         other.origin()
                                                 .map(origin -> origin.vmId() + origin.series())
                                                 .orElse("")));
-        // Each series of backups has its own sequence numbers. Backups from different series must
-        // be compared by time.
+        // Find the newest backup of each series by sequence number. Then compare those backups by
+        // time, because sequence numbers are not comparable across series.
         Comparator<BackupDirectory> byTime =
                 Comparator.comparing(
                         backup -> backup.manifest().map(BackupManifest::created).orElse(""));

@@ -38,6 +38,7 @@ public final class ImageReadCheck {
         }
     }
 
+    /** Reads the whole image by converting it to a target that discards the data. */
     private static boolean isReadable(Path image) throws IOException, InterruptedException {
         // The image is untrusted, so do not follow its reference to a backing file.
         var sourceOptions = ApiClient.MAPPER.createObjectNode().put("driver", "qcow2").putNull("backing");

@@ -36,9 +36,9 @@ import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLHandshakeException;
 
 /**
- * An HTTP client for the Belay API that tries the nodes in order until one responds. To avoid
- * duplicate execution, a modifying request is retried only if it cannot have reached the previous
- * node.
+ * An HTTP client for the Belay API that tries the nodes in order until one responds. A modifying
+ * request is retried only if it is certain that the previous node did not receive it. Otherwise the
+ * request could run twice.
  */
 public final class ApiClient implements AutoCloseable {
     public static final ObjectMapper MAPPER = Mappers.PLAIN;
@@ -60,8 +60,8 @@ public final class ApiClient implements AutoCloseable {
     private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(40);
 
     /**
-     * Used for streaming responses. Since JDK 26, a request timeout also aborts a response body
-     * that is still being received.
+     * Used for streaming responses, which a timeout would cut off. Since JDK 26, the request
+     * timeout also covers receiving the response body.
      */
     static final Duration NO_TIMEOUT = Duration.ZERO;
 
@@ -74,12 +74,6 @@ public final class ApiClient implements AutoCloseable {
      */
     private final List<URI> nodes;
 
-    /**
-     * Creates a client.
-     *
-     * @param token the bearer token for all nodes
-     * @param sslContext the TLS context for nodes with an HTTPS address
-     */
     public ApiClient(List<URI> nodes, Optional<String> token, Optional<SSLContext> sslContext) {
         this.nodes = new CopyOnWriteArrayList<>(nodes);
         this.token = token;
@@ -129,11 +123,10 @@ public final class ApiClient implements AutoCloseable {
 
     /**
      * An API response.
-     *
      * @param text the raw body
      * @param body the parsed body, or a {@link MissingNode} if the body is empty or not JSON
-     * @param isUpToDate false if the node is not in contact with a quorum, so that the data may be
-     *     stale
+     * @param isUpToDate false if the node marked the data as possibly stale, for example because it
+     * has lost contact with the quorum
      */
     public record Response(int status, String text, JsonNode body, boolean isUpToDate) {
         private static Response of(int status, String text, boolean isUpToDate) {
@@ -191,7 +184,7 @@ public final class ApiClient implements AutoCloseable {
         return response.map(ApiClient::parse);
     }
 
-    /** Moves the preferred node to the end of the list. Returns false if there is no other node. */
+    /** Moves the first node to the end of the list. Returns false if there is no other node. */
     public boolean switchToNextNode() {
         if (nodes.size() < 2) {
             return false;
@@ -247,7 +240,6 @@ public final class ApiClient implements AutoCloseable {
         return new LoginResult(body, sessionToken);
     }
 
-    /** The body of a request. */
     public record Content(String type, byte[] bytes) {
         public static Content json(JsonNode body) {
             return new Content("application/json", body.toString().getBytes(UTF_8));
@@ -333,7 +325,10 @@ public final class ApiClient implements AutoCloseable {
         return openStream(http.send(request.build(), BodyHandlers.ofInputStream()));
     }
 
-    /** Prepares a POST that cannot be retried. A GET is sent first to select a responsive node. */
+    /**
+     * Returns a builder for a POST that cannot be retried. This method first sends a GET, which
+     * moves a responsive node to the front of the list.
+     */
     private HttpRequest.Builder preparePost(String path, Duration timeout) throws InterruptedException {
         get("/session");
         var uri = URI.create(url(nodes.getFirst(), path));
@@ -370,8 +365,8 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /**
-     * Tries the nodes in order.
-     *
+     * Tries the nodes in order until one responds. A GET also moves on after a stale response or a
+     * "busy" error. If no node does better, the stale response is preferred.
      * @param failures collects the nodes that did not respond, with the reason
      * @return the response, or empty if no node responded
      */
@@ -421,8 +416,8 @@ public final class ApiClient implements AutoCloseable {
     }
 
     /**
-     * Sends a request. If the request has no timeout, {@link #RESPONSE_TIMEOUT} still applies to
-     * the response headers.
+     * Sends a request. Even if the request has no timeout, the response headers must arrive within
+     * {@link #RESPONSE_TIMEOUT}.
      */
     private <T> HttpResponse<T> exchange(HttpRequest request, BodyHandler<T> handler)
             throws IOException, InterruptedException {

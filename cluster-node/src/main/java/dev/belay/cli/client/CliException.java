@@ -4,10 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.List;
 
-/**
- * Thrown when a command fails. The user sees the message, followed by a hint on how to fix the
- * problem.
- */
+/** Thrown when a command fails. The user sees the message, followed by a hint on what to do. */
 public final class CliException extends RuntimeException {
     private final String hint;
     private final transient JsonNode problemDetails;

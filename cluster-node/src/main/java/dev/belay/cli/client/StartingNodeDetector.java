@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  * node takes several seconds to open its API port.
  */
 final class StartingNodeDetector {
-    /** A node that is still not listening after this time is assumed to have failed. */
+    /** A node process older than this no longer counts as starting. */
     static final Duration MAX_STARTUP_TIME = Duration.ofSeconds(30);
 
     /** Matches both the launcher script and the JVM that replaces it. */
@@ -28,7 +28,7 @@ final class StartingNodeDetector {
 
     private StartingNodeDetector() {}
 
-    /** Returns whether a node that is still starting may soon listen at the address. */
+    /** Returns whether a recently started local node may soon listen at the address. */
     static boolean mayBeStartingAt(URI address) {
         return isLoopback(address.getHost())
                 && ProcessHandle.allProcesses()

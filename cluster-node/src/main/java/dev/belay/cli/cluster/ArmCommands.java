@@ -86,7 +86,6 @@ public final class ArmCommands {
                                 .orElse("Armed: automatic failover is enabled."));
     }
 
-    /** Returns the warning to display while the cluster is disarmed, or empty if it is armed. */
     public static Optional<String> disarmedNotice(JsonNode disarmState) {
         return disarmState.path("disarmed").asBoolean()
                 ? Optional.of(

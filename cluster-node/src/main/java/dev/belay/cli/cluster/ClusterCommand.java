@@ -19,8 +19,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * Implements {@code belay cluster}, which manages the encryption of cluster traffic. In the API,
- * "closed" means that a node's unencrypted ports are closed.
+ * Implements {@code belay cluster}, which manages the encryption of cluster traffic. The API field
+ * "closed" is true once a node has closed its unencrypted ports.
  */
 @Command(name = "cluster", description = "Manage cluster traffic encryption and node keys.")
 public final class ClusterCommand extends ApiCommand {
@@ -156,6 +156,10 @@ public final class ClusterCommand extends ApiCommand {
         return node.path("reachable").asBoolean();
     }
 
+    /**
+     * Returns whether each reachable node has published its key (to turn encryption on) or reopened
+     * its unencrypted ports (to turn it off).
+     */
     private static boolean haveReachableNodesDoneFirstStep(JsonNode state) {
         boolean isEncryptionDesired = state.path("wanted").asBoolean();
         return state.path("nodes")

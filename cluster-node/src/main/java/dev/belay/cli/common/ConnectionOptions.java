@@ -153,9 +153,10 @@ public final class ConnectionOptions {
 
     private ApiClient createClient(List<URI> nodes) {
         boolean usesTls = nodes.stream().anyMatch(node -> node.getScheme().equals("https"));
-        // Send this machine's configured token only to an explicit API URL. It must not leak to a
-        // lab or to an unknown process on the default local port. A lab's nodes share their
-        // accounts, so a saved session for any of them works.
+        // Send this machine's configured token only to an explicit API URL, so that it cannot leak
+        // to a lab or to an unknown process on the default local port. Without such a URL, fall
+        // back to the token of a saved login. A lab's nodes share their accounts, so a login to any
+        // lab node works.
         var savedTokens = nodes.stream().flatMap(node -> loginStore.sessionToken(node).stream());
         var token =
                 explicitApiUrl().isPresent()
@@ -171,7 +172,6 @@ public final class ConnectionOptions {
         return loginStore.pinnedFingerprint(node).map(ClientTls::pinnedTo).orElseGet(auth::sslContext);
     }
 
-    /** Deletes the saved session token for the selected node. */
     public void deleteSavedLogin() {
         loginStore.remove(nodeUris().getFirst());
     }
@@ -182,6 +182,7 @@ public final class ConnectionOptions {
                 : api.or(() -> environment.get("BELAY_API"));
     }
 
+    /** Wraps the writer to add these connection options to suggested {@code belay} commands. */
     private PrintWriter withOptionsInSuggestedCommands(PrintWriter writer) {
         var options =
                 labName()
@@ -215,8 +216,8 @@ public final class ConnectionOptions {
     }
 
     /**
-     * Returns whether this is the root user on a cluster node. Root's scripts must keep using the
-     * local node, even after a login to another node.
+     * Scripts that run as root on a cluster node must keep using the local node, even after a login
+     * to another node.
      */
     private boolean isRootOnClusterNode() {
         return environment

@@ -14,6 +14,7 @@ import java.util.Optional;
 
 /** Stores the user's session token for each node, in a file that only the user can read. */
 public final class LoginStore {
+    /** The name under which existing login files store the session token. */
     private static final String TOKEN_FIELD = "word";
     private static final String CERTIFICATE_FIELD = "certificate";
 

@@ -6,18 +6,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Adds the user's connection options to each {@code belay} command that appears in the output. A
- * user who copies a suggested command then connects to the same cluster.
+ * Adds the user's connection options to the {@code belay} commands in lines printed with {@link
+ * #println(String)}. A user who copies a suggested command then connects to the same cluster.
  */
 final class OptionInsertingWriter extends PrintWriter {
     private static final Pattern COMMAND =
             Pattern.compile(
                     "\\bbelay (vm|server|disarm|arm|events|update|user|token|status|what-if|drill|image|cluster|alert|tasks|spread)\\b");
 
-    /**
-     * Matches the only JSON field that can contain suggested commands. Other fields must stay
-     * unchanged.
-     */
+    /** Matches the only JSON field that is rewritten. */
     private static final Pattern EXPLANATION =
             Pattern.compile("\"explanation\"\\s*:\\s*\"(?:[^\"\\\\]|\\\\.)*+\"");
 
@@ -25,10 +22,8 @@ final class OptionInsertingWriter extends PrintWriter {
     private final boolean isJsonOutput;
 
     /**
-     * Wraps a writer.
-     *
-     * @param connectionOptions the connection options, each preceded by a space
-     * @param isJsonOutput whether the output consists of raw JSON responses
+     * Creates a writer that inserts {@code connectionOptions}, in which each option must be
+     * preceded by a space.
      */
     OptionInsertingWriter(PrintWriter out, String connectionOptions, boolean isJsonOutput) {
         super(out);

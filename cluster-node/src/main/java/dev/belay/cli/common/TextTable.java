@@ -109,7 +109,6 @@ public final class TextTable {
         };
     }
 
-    /** Joins the strings in a JSON array with commas. */
     public static String joinWithCommas(JsonNode array) {
         return String.join(", ", array.valueStream().map(JsonNode::asText).toList());
     }

@@ -4,9 +4,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Limits how long a command waits. An explicit {@code --timeout} applies to all elapsed time. The
- * default limit excludes time spent copying data, which may be long. The server itself aborts a
- * stalled copy.
+ * Limits how long a command waits. An explicit {@code --timeout} counts all elapsed time. The
+ * default limit does not count time spent copying data, because the server itself aborts a copy
+ * that stalls.
  */
 public final class WaitLimit {
     private final Duration limit;
@@ -20,8 +20,8 @@ public final class WaitLimit {
     }
 
     /**
-     * Returns whether the limit is exceeded. Call this after each poll, with the total elapsed
-     * time.
+     * Counts the time since the previous call, and returns whether the limit is exceeded. Call this
+     * after each poll, with the total elapsed time.
      */
     public boolean isExceeded(Duration elapsed, boolean isCopying) {
         if (includesCopyTime || !isCopying) {

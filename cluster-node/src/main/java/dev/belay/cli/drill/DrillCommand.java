@@ -122,6 +122,10 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
         });
     }
 
+    /**
+     * Polls until the drill ends. Only the node that started the drill knows its stage. If a
+     * response has no stage, this method switches to the next node.
+     */
     private static Response awaitCompletion(Session session, String path, Response initialStatus)
             throws InterruptedException {
         var startedAt = TimeMark.now();
@@ -149,6 +153,10 @@ public final class DrillCommand extends ApiCommand implements Callable<Integer> 
         return response;
     }
 
+    /**
+     * The field "asForecast" says whether the result matched the prediction. It is null until the
+     * drill ends.
+     */
     private static boolean isFinished(JsonNode drill) {
         return !drill.path("asForecast").isNull();
     }

@@ -8,7 +8,7 @@ import dev.belay.cli.common.TextTable;
 import java.io.PrintWriter;
 import java.time.ZoneId;
 
-/** Shows and changes the schedule of drills, which are automatic failover tests. */
+/** Shows and changes the schedule of automatic failover tests (drills). */
 final class DrillScheduleEditor {
     private DrillScheduleEditor() {}
 
@@ -54,6 +54,7 @@ final class DrillScheduleEditor {
         }
     }
 
+    /** The API field {@code course} holds the drill's verdict. */
     private static String describeResult(JsonNode drill) {
         return switch (drill.path("course").asText()) {
             case "UNKNOWN" -> "in progress, or result unknown";

@@ -149,7 +149,6 @@ public final class ImageCommand extends ApiCommand {
         }
     }
 
-    /** Derives an image name by removing the file extension and replacing invalid characters. */
     private static String defaultName(Path file) {
         return String.valueOf(file.getFileName())
                 .replaceAll("(?i)\\.(qcow2|raw|img|iso|vmdk|vhdx?|vdi|qed|hdd|qcow)$", "")

@@ -31,7 +31,10 @@ public record EvacuationProgress(
     public static final Set<String> DOWN_STATES =
             Set.of("unreachable", "fencing", "fenced", "frozen");
 
-    /** How long the cluster may take to find a server for the standby copy of an evacuated VM. */
+    /**
+     * How long the cluster may take to find a server for an evacuated VM's mirror or lockstep
+     * secondary.
+     */
     public static final Duration SECOND_SERVER_SEARCH_TIMEOUT = Duration.ofSeconds(5);
 
     /**
@@ -40,7 +43,9 @@ public record EvacuationProgress(
      */
     private static final Duration STALL_TIMEOUT = Duration.ofSeconds(3);
 
-    /** Applies while another server is down, because that server may be booting. */
+    /**
+     * The longer stall timeout while another server is down, because that server may be booting.
+     */
     private static final Duration STALL_TIMEOUT_IF_SERVER_DOWN = Duration.ofSeconds(30);
 
     Response awaitEvacuated() throws InterruptedException {
@@ -133,8 +138,8 @@ public record EvacuationProgress(
 
     /**
      * Waits briefly until the response's list of unprotected VMs is complete. An evacuated VM is
-     * listed only once the search for its standby server has failed, which can be after the
-     * evacuation ends.
+     * listed only once the search for its second server has failed. That search may still be
+     * running when the evacuation ends.
      */
     private Response awaitUnprotectedVmList(Response initialResponse, Set<String> evacuatedVms)
             throws InterruptedException {
@@ -186,6 +191,10 @@ public record EvacuationProgress(
                 .count();
     }
 
+    /**
+     * Reports each VM whose status has changed or that has left the server, and returns {@code
+     * current}.
+     */
     private Map<String, String> reportChanges(
             Map<String, String> previous, Map<String, String> current, Duration elapsed) {
         current.forEach((vm, status) -> {

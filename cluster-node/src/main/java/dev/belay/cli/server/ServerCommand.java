@@ -108,7 +108,10 @@ public final class ServerCommand extends ApiCommand {
                 .toList();
     }
 
-    /** Returns a warning if one more node failure would break the quorum. */
+    /**
+     * Returns a warning if a voter is down and one more failure would break the quorum. The API
+     * marks a node as {@code needed} if the quorum depends on it.
+     */
     private static Optional<String> quorumWarning(JsonNode nodes) {
         var unreachableVoters =
                 nodes.valueStream()
@@ -182,8 +185,8 @@ public final class ServerCommand extends ApiCommand {
     }
 
     /**
-     * Returns a copy in which the {@code components} array is an object, so that each component
-     * gets its own line.
+     * Returns the node's details with the {@code components} array converted to an object, because
+     * {@link TextTable#printFields} spreads only objects over several lines.
      */
     private static JsonNode withComponentsAsFields(JsonNode node) {
         var components = ApiClient.MAPPER.createObjectNode();

@@ -36,9 +36,13 @@ public final class AlertCommand extends ApiCommand {
         });
     }
 
+    /**
+     * In the API response, "way" is the channel's name and "fault" is the error. For mail, "said"
+     * is the receipt: the recipient and the mail server's reply.
+     */
     private static String formatResult(JsonNode channel) {
         var error = channel.path("fault").asText();
-        // Older Belay versions omit the recipient.
+        // Older Belay versions omit this field.
         var receipt = channel.path("said").asText();
         var outcome =
                 !error.isEmpty() ? error : receipt.isEmpty() ? "sent" : "sent to " + receipt;

@@ -44,6 +44,10 @@ public final class StatusCommands {
             return isActionRequired.get() ? ConnectionOptions.EXIT_FAILURE : exitCode;
         }
 
+        /**
+         * Prints the status. In the API's JSON, "sentence" is the summary and "concerns" lists the
+         * open problems.
+         */
         private static void print(PrintWriter out, JsonNode status) {
             var scope = status.path("scope").asText();
             out.println("%s. %s.".formatted(status.path("sentence").asText(), scope));
@@ -89,6 +93,10 @@ public final class StatusCommands {
             });
         }
 
+        /**
+         * Prints the forecast. In the API's JSON, "sentence" is the summary, "fates" lists the
+         * outcome for each VM, and "copyOn" is the server to which a VM would then replicate.
+         */
         private static void print(PrintWriter out, JsonNode forecast) {
             out.println(forecast.path("sentence").asText() + ". " + forecast.path("why").asText());
             for (var vmOutcome : forecast.path("fates")) {

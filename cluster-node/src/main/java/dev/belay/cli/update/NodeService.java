@@ -7,10 +7,6 @@ import java.util.List;
 
 /** Controls the local node through its process supervisor, such as systemd. */
 interface NodeService {
-    /**
-     * Returns whether the node is running the Belay release that is installed in the given
-     * directory.
-     */
     boolean isRunningFrom(Path releaseDir) throws IOException, InterruptedException;
 
     /**

@@ -68,7 +68,8 @@ final class SystemdNodeService implements NodeService {
             var config = ConfigFactory.parseFile(CONFIG_FILE).withFallback(defaults).resolve();
             return RequiredClusterVersion.read(Path.of(config.getString("belay.node.data-dir")));
         } catch (ConfigException _) {
-            // The configuration is invalid, so no release can start and there is nothing to check.
+            // An invalid configuration prevents every version of Belay from starting. It is no
+            // reason to reject a particular version.
             return RequiredClusterVersion.NONE;
         }
     }

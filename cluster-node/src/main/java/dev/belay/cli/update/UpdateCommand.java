@@ -30,8 +30,8 @@ import picocli.CommandLine.Option;
 
 /**
  * Implements {@code belay update}, which restarts the local node with another installed release.
- * Once all nodes are updated, the cluster raises its cluster version. The update is then final and
- * cannot be rolled back.
+ * Once all nodes are updated, they agree on a higher cluster version (their common protocol level).
+ * The update is then final and cannot be rolled back.
  */
 @Command(
         name = "update",
@@ -129,7 +129,7 @@ public final class UpdateCommand implements Callable<Integer> {
                                 new CliException(
                                         "This machine has no previous version to roll back to.",
                                         "Only the Debian package keeps the previous version, and only until the update is final."));
-        // A rollback must work even if the node is down, because the new release may have failed to
+        // A rollback must work even if the node is down, as it is when the new release fails to
         // start.
         var readiness = session.client().tryGet("/health/ready").map(Response::body);
         if (readiness.isPresent()) {
@@ -207,8 +207,8 @@ public final class UpdateCommand implements Callable<Integer> {
     }
 
     /**
-     * Returns the directory that contains {@code lib}. Used only if Belay was not installed from
-     * the Debian package.
+     * Returns the directory that contains {@code lib}, for installations other than the Debian
+     * package.
      */
     private static Path installationDir() {
         var root = Path.of(System.getProperty("belay.root", ""));
@@ -236,6 +236,10 @@ public final class UpdateCommand implements Callable<Integer> {
         }
     }
 
+    /**
+     * In the response, "next" is the upcoming cluster version, and "due" is when the update becomes
+     * final.
+     */
     private static boolean isRolloutStatusKnown(Response response) {
         var rollout = response.body();
         return rollout.path("next").isNull()
@@ -282,7 +286,6 @@ public final class UpdateCommand implements Callable<Integer> {
         return withoutPreReleaseSuffix(BuildVersion.current().release());
     }
 
-    /** Strips a pre-release suffix such as {@code -SNAPSHOT}. */
     private static String withoutPreReleaseSuffix(String release) {
         return release.replaceFirst("[-~].*", "");
     }

@@ -21,15 +21,18 @@ import java.util.Optional;
 record UpdateGuard(Session session) {
     private static final Duration POLL_INTERVAL = Duration.ofMillis(250);
 
-    /** Throws a {@link CliException} if the named node must not be restarted now. */
+    /**
+     * Throws a {@link CliException} if a restart is unsafe now. For example, it is unsafe while
+     * failover is disabled ("disarmed").
+     */
     void requireSafeToRestart(String nodeName) throws InterruptedException {
         var nodes = session.client().get("/servers").body();
         throwIfRefused(RestartRules.checkNodesUp(toNodes(nodes)));
         checkQuorum(nodes, nodeName);
         var disarmState = session.client().get("/disarm").body();
         throwIfRefused(RestartRules.checkNotDisarmed(disarmState.path("disarmed").asBoolean()));
-        // The cluster may still be choosing a standby server for some VMs, so wait a few seconds
-        // for the outcome.
+        // The cluster may be in the middle of choosing secondaries for some VMs, so wait a few
+        // seconds for the outcome.
         var startTime = TimeMark.now();
         while (true) {
             var vms = session.client().get("/vms").body();
@@ -68,6 +71,7 @@ record UpdateGuard(Session session) {
         return nodes.valueStream().map(UpdateGuard::toNode).toList();
     }
 
+    /** In the API's JSON, "needed" means that the quorum depends on the node. */
     private static Node toNode(JsonNode node) {
         boolean isDown = EvacuationProgress.DOWN_STATES.contains(node.path("state").asText());
         return new Node(

@@ -16,9 +16,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Waits for the cluster to recover from a node restart, and reports progress on stderr. Recovery is
  * complete when the node is ready and every VM has regained its protection against server failure.
- *
  * @param vmsBefore the state of all VMs before the restart, by name
- * @param restartRequestedAt when the restart was requested
  */
 record UpdateProgress(
         Session session,
@@ -88,9 +86,9 @@ record UpdateProgress(
     }
 
     /**
-     * Returns whether the guest kept running. A new epoch (instance number) normally indicates a
-     * restart. Level {@code SYSTEM} is an exception, because replacing the VM's standby instance
-     * also changes the epoch.
+     * Returns whether the guest appears to have kept running. A new epoch (instance number) is
+     * treated as a restart, although a new mirror also changes the epoch. At level {@code SYSTEM},
+     * the epoch is ignored, because replacing the lockstep secondary changes it without a restart.
      */
     private static boolean hasKeptRunning(VmStatus before, @Nullable VmStatus after) {
         return after != null
@@ -128,8 +126,8 @@ record UpdateProgress(
             if (currentVms.isPresent() && unprotected.isEmpty() && settleDeadline.hasPassed()) {
                 return;
             }
-            // Use the sync percentage, because nodes on an older release may not report the
-            // "transfer" field.
+            // Detect a sync by its percentage, because nodes on an older release may not report the
+            // API's "transfer" field.
             boolean isSyncing =
                     currentVms.orElse(Map.of()).values().stream()
                             .anyMatch(

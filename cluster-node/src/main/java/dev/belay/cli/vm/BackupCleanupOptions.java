@@ -43,7 +43,8 @@ final class BackupCleanupOptions {
         try {
             reportRetainedBackups(session, vmName);
         } catch (CliException e) {
-            // The VM was deleted, so this failure must not change the exit code.
+            // The deletion itself succeeded, so a failure to list the backups must not change the
+            // exit code.
             session.err().println("WARNING: Cannot list the VM's backups: " + e.getMessage());
         }
     }
@@ -60,8 +61,8 @@ final class BackupCleanupOptions {
                             "Its backup schedule is kept, also for a new VM of that name. To remove it: belay vm backup %s --every never%n",
                             vmName);
         }
-        // Check both existing and deleted VMs, because a deleted VM continues to exist until it has
-        // stopped.
+        // A deletion completes only after the VM has stopped, so right after the delete request the
+        // VM may be listed either as existing or as deleted.
         var backupsResponse = session.client().getIfExists(ApiPaths.vm(vmName) + "/backups");
         if (backupsResponse.filter(response -> !response.body().isEmpty()).isPresent()
                 || new BackupList(session).isDeletedVmWithBackups(vmName)) {

@@ -25,9 +25,8 @@ final class ConsoleRelay implements WebSocket.Listener {
     }
 
     /**
-     * Relays data, and blocks until either side closes the connection.
-     *
-     * @param localInput the local input, which is read on a separate thread
+     * Relays data, and blocks until either side closes the connection. The input is read on a
+     * separate thread.
      * @return a message for the user if the remote side ended the connection, or "" otherwise
      */
     static String run(
@@ -57,7 +56,7 @@ final class ConsoleRelay implements WebSocket.Listener {
             }
             closeReason.complete("");
         } catch (IOException | ExecutionException e) {
-            // If the connection failed, the listener callbacks supply the reason.
+            // This has no effect if onClose or onError has already supplied a reason.
             closeReason.complete("");
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -20,7 +20,10 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Implements {@code belay vm snapshot}, {@code snapshots}, {@code revert} and {@code clone}. */
+/**
+ * Implements {@code belay vm snapshot}, {@code snapshots}, {@code revert} and {@code clone}. The
+ * API treats a snapshot as a kind of backup.
+ */
 final class SnapshotCommands {
     private SnapshotCommands() {}
 

@@ -35,8 +35,8 @@ final class SpecFile {
     private boolean isFromOption;
 
     /**
-     * Returns the positional argument as a VM name. This applies when options such as {@code
-     * --memory} replace the file.
+     * Returns the positional argument as a VM name. The argument is a VM name when options such as
+     * {@code --memory} take the place of a specification file.
      */
     String asVmName() {
         if (isFromOption || file.matches(".*[./].*")) {

@@ -74,6 +74,9 @@ final class VmBackupsCommand extends VmSubcommand {
         TextTable.print(out, rows, "vm", "to", "keep", "at", "newest", "next", "last attempt");
     }
 
+    /**
+     * In the API's JSON, "saved" is the last successful backup and "failed" is a failed attempt.
+     */
     private static String describeLastAttempt(JsonNode schedule) {
         if (schedule.hasNonNull("failed")) {
             return "failed. " + schedule.at("/failed/remark").asText();

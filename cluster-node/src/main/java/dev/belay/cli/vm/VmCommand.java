@@ -54,15 +54,16 @@ public final class VmCommand extends ApiCommand {
             "Drive name, as listed under 'cdroms' in the VM specification";
 
     /**
-     * The states in which a switchover or migration is complete. In state {@code Raising}, the VM
-     * has already moved and is syncing to a new standby server.
+     * The states in which a switchover or migration is complete. They include {@code Raising}, the
+     * API's name for syncing, because a VM that has just migrated may already be syncing to a new
+     * secondary.
      */
     private static final Set<String> MIGRATED_STATES =
             Set.of("Running", "Raising", "Lockstep", "Stopped", "Stopping");
 
     /** A protection level, with the VM states in which a change to that level is complete. */
     enum Level {
-        // A stopped or stopping VM needs no wait, because its new level takes effect at the next
+        // The stopped states count as complete, because the new level takes effect at the next
         // start.
         RESTART(Set.of("Running", "Stopped", "Stopping")),
         COMPONENT(Set.of("Running", "Stopped", "Stopping")),
@@ -93,8 +94,9 @@ public final class VmCommand extends ApiCommand {
     }
 
     /**
-     * Validates the optional value of {@code --with-old-disks}, which is an epoch (VM instance
-     * number). Without validation, a file name after the option would be taken as that value.
+     * Validates the value of {@code --with-old-disks}, so that a file name after the option is not
+     * mistaken for its value. The value is an epoch (VM instance number), "kept" if the user gave
+     * no value, or "new" if the option is absent.
      */
     static final class OldDisksConverter implements ITypeConverter<String> {
         @Override
@@ -193,8 +195,8 @@ public final class VmCommand extends ApiCommand {
     }
 
     /**
-     * Waits for the VM to reach its desired state. With {@code --if-missing}, the VM may already
-     * exist and be stopped.
+     * The desired state may be STOPPED even without {@code --no-start}, because {@code
+     * --if-missing} may return an existing VM.
      */
     private static Response awaitDesiredState(
             JsonNode vm,
@@ -340,7 +342,8 @@ public final class VmCommand extends ApiCommand {
             var oldPrimary = session.client().getIfExists(ApiPaths.vm(name)).map(VmCommand::primaryServer);
             var response =
                     session.client().sendWithoutBody("POST", ApiPaths.vm(name) + "/switchover");
-            // The queried node may lag behind, so also wait for the primary to change.
+            // Also wait for the primary to change, because a lagging node may still report the
+            // state from before the request.
             Predicate<Response> hasSwitched =
                     status -> !oldPrimary.equals(Optional.of(primaryServer(status)));
             VmOutput.printStatus(

@@ -21,6 +21,8 @@ import picocli.CommandLine.Parameters;
 
 /**
  * Implements {@code belay vm disks}, which lists disk files and removes the files that no VM uses.
+ * In the API, "free" means orphaned, "whole" means complete, "written" is the modification time,
+ * and "silent" lists the unreachable servers.
  */
 @Command(
         name = "disks",

@@ -87,7 +87,7 @@ final class VmFlags {
                         .put("memoryMiB", memory.orElse("2G"));
         Map.of("cpus", cpus, "level", level, "system", guestOs, "firmware", firmware)
                 .forEach((field, value) -> value.ifPresent(text -> spec.put(field, text)));
-        // The Windows installer has no VirtIO drivers.
+        // Windows gets emulated devices, because its installer has no VirtIO drivers.
         boolean isWindows = guestOs.filter("windows"::equalsIgnoreCase).isPresent();
         var rootDisk =
                 spec.putArray("disks")

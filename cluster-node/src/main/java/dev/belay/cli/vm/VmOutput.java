@@ -12,8 +12,8 @@ final class VmOutput {
     private VmOutput() {}
 
     /**
-     * Returns a copy in which each VM that is waiting to start has its queue position appended to
-     * its state.
+     * Returns a copy of the list with each queued VM's position appended to its state. The API
+     * calls that position "turn".
      */
     private static JsonNode withQueuePositions(JsonNode originalVms) {
         var vms = originalVms.deepCopy();
@@ -71,6 +71,7 @@ final class VmOutput {
         session.printSummary(response, () -> statusLine(response.body()));
     }
 
+    /** Returns a one-line summary. "Raising" is the API's name for the syncing state. */
     static String statusLine(JsonNode vm) {
         var status = VmStatus.of(vm);
         var syncNote =

@@ -77,6 +77,10 @@ final class VmRestoreCommand extends VmSubcommand {
         return run(this::restore);
     }
 
+    /**
+     * Restores the VM. Refuses to replace an adopted VM, which is a libvirt VM that Belay protects
+     * in place.
+     */
     private void restore(Session session) throws InterruptedException {
         var backup = BackupVerifier.requireReadable(directory);
         if (!backup.looksLikeBackup()) {
@@ -84,7 +88,7 @@ final class VmRestoreCommand extends VmSubcommand {
                     "There is no backup in %s: it has no vm.json.".formatted(directory),
                     "Specify the directory of a single backup, such as /backup/web-20261223-031500.");
         }
-        // Check the name first, because verification may take a long time.
+        // Check for a name conflict first, because verifying the backup may take a long time.
         var name =
                 newName.or(() ->
                                 editedSpecFile.map(
@@ -143,7 +147,7 @@ final class VmRestoreCommand extends VmSubcommand {
     }
 
     /**
-     * Prevents replacing a VM with the backup of an unrelated VM. That mistake is easy to make when
+     * Prevents replacing a VM with a backup from another cluster. That mistake is easy to make when
      * clusters share their backup storage.
      */
     private static void rejectIfFromOtherCluster(

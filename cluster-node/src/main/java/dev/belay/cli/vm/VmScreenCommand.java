@@ -38,8 +38,8 @@ final class VmScreenCommand extends VmSubcommand {
     public Integer call() {
         return run(session -> {
             var path = ApiPaths.vm(name) + "/screen";
-            // Connect once, so that an unavailable screen is reported now instead of when a viewer
-            // connects.
+            // Make a test connection, so that an unavailable screen is reported now rather than
+            // when a viewer connects.
             ConsoleRelay.run(
                     session.client(),
                     path,

@@ -72,8 +72,8 @@ final class VmSelection {
     }
 
     /**
-     * Sorts each VM after its dependencies. A VM waits for a dependency only if the dependency's
-     * start has already been requested.
+     * Sorts the VMs so that each comes after its dependencies. The order matters, because a VM
+     * waits only for dependencies whose start has already been requested.
      */
     private static List<String> inStartOrder(JsonNode vms) {
         var dependenciesByVm = new LinkedHashMap<String, JsonNode>();

@@ -12,7 +12,10 @@ import picocli.CommandLine.ParentCommand;
 abstract class VmSubcommand implements Callable<Integer> {
     @ParentCommand private VmCommand parent;
 
-    /** See {@link ConnectionOptions#consumeNameOption}. */
+    /**
+     * Returns the value of {@code --name}, and clears it so that it does not select a test lab.
+     * Call this method before {@link #run}.
+     */
     final Optional<String> consumeNameOption() {
         return parent.connection.consumeNameOption();
     }

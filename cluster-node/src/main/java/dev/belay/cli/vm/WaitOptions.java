@@ -11,7 +11,7 @@ import picocli.CommandLine.Option;
 
 /**
  * The options for waiting until a VM reaches the requested state. Without {@code --wait}, all
- * methods return the initial response immediately.
+ * methods immediately return {@code initialResponse}, the API's response to the command itself.
  */
 final class WaitOptions {
     static final Set<String> STOPPED_STATES = Set.of("Stopped");
@@ -33,15 +33,15 @@ final class WaitOptions {
 
     private int defaultTimeoutSeconds = DEFAULT_TIMEOUT_SECONDS;
 
-    /**
-     * Waits until the VM is stopped. The default timeout allows for a guest that fails to shut down
-     * and has to be killed.
-     */
     Response awaitStopped(Session session, String vmName, Response initialResponse)
             throws InterruptedException {
         return awaitStateAfterShutdown(STOPPED_STATES, session, vmName, initialResponse);
     }
 
+    /**
+     * Waits until the VM is in one of the given states. The default timeout exceeds the VM's
+     * shutdown timeout, to leave time for killing a guest that does not shut down.
+     */
     Response awaitStateAfterShutdown(
             Set<String> states, Session session, String vmName, Response initialResponse)
             throws InterruptedException {

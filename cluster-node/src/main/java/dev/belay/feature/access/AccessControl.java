@@ -25,8 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Guards all routes of the HTTP API. A request reaches its handler only if it passes
- * authentication, the cross-site check, authorization and the rate limit.
+ * Guards all routes of the HTTP API. Unless its operation is public, a request reaches its handler
+ * only if it passes authentication, the cross-site check, authorization and, for GET, the rate
+ * limit.
  */
 public final class AccessControl extends AllDirectives implements HttpApi.Guard {
     private static final Logger LOG = LoggerFactory.getLogger(AccessControl.class);
@@ -48,7 +49,9 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
             Optional<Operation> operation,
             Function<HttpRequest, Route> handler) {
         if (operation.filter(Operation::isPublic).isPresent()) {
-            // Public GET requests, such as the health check, are served under any host name.
+            // Public GET requests, such as health probes, skip the cross-site check so that they
+            // work under any host name. The attached callback lets the handler find out whether the
+            // caller is authenticated.
             return request.method().equals(HttpMethods.GET)
                     ? handler.apply(Reauthentication.attachCheck(request, () -> isAuthenticatedAndSameSite(request)))
                     : crossSiteRefusal(request)
@@ -94,7 +97,7 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                     request.method().value(),
                     FieldReader.toDisplayText(request.getUri().getPathString()));
         }
-        // A session may expire while a response is still streaming. The attached check lets the
+        // A session may expire while a response is streaming. The attached callback lets the
         // handler detect that.
         return Reauthentication.attachCheck(
                 caller.attachTo(request),
@@ -105,13 +108,11 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
                                 .isPresent());
     }
 
-    /** Returns whether the request is authenticated and passes the cross-site check. */
     private boolean isAuthenticatedAndSameSite(HttpRequest request) {
         return authenticator.authenticate(request).isPresent()
                 && crossSiteRefusal(request).isEmpty();
     }
 
-    /** Returns why the caller may not perform the operation, or empty if it is permitted. */
     private static Optional<Problem> permissionRefusal(
             HttpRequest request, Caller caller, Operation operation) {
         if (caller.isUnrestricted()) {
@@ -145,8 +146,8 @@ public final class AccessControl extends AllDirectives implements HttpApi.Guard 
     }
 
     /**
-     * Limits the rate of GET requests. Other methods always pass, so that a client's polling loop
-     * cannot block an operator's command.
+     * Limits the rate of GET requests. Other HTTP methods are exempt, so that an operator's
+     * commands still work after a polling client has used up the limit.
      */
     private Route withRateLimit(HttpRequest request, Supplier<Route> route) {
         return !request.method().equals(HttpMethods.GET) || rateLimiter.tryAcquire()

@@ -8,7 +8,10 @@ import dev.belay.os.PeriodicTask;
 import java.time.Instant;
 import java.util.List;
 
-/** Wires up users, tokens and sessions. */
+/**
+ * Wires up users, tokens and sessions. Expiring tokens are reported as concerns, the problems that
+ * {@code belay status} lists.
+ */
 public final class AccessFeature {
     private AccessFeature() {}
 

@@ -294,6 +294,10 @@ public record AccessResource(ApiContext api, AccountStore store) implements Reso
                 .orElse("");
     }
 
+    /**
+     * Sends the command to the account store. An anonymous caller is rejected, even for the first
+     * account.
+     */
     private Accounts submit(
             Caller caller, String description, String statusPath, AccessInput command) {
         if (caller.equals(Caller.ANONYMOUS.withAddress(caller.address()))) {

@@ -23,9 +23,9 @@ import java.util.function.Consumer;
 /**
  * This node's view of the cluster's accounts.
  *
- * <p>A node that has just started has not read the journal (the replicated cluster log) yet. It
- * would conclude that the cluster has no accounts, and therefore admit every caller. A marker file
- * prevents that by recording that accounts exist.
+ * <p>A marker file records that accounts exist. A starting node relies on the marker until it has
+ * read the journal (the replicated cluster log). Without the marker, the node would find no
+ * accounts and could admit anonymous callers.
  */
 public final class AccountCache implements AccountStore {
     /** A placeholder that requires authentication but contains no credentials. */
@@ -44,10 +44,10 @@ public final class AccountCache implements AccountStore {
 
     /**
      * Creates the cache.
-     *
-     * @param startAccountsEntity starts the actor that processes account changes. It is called
-     *     once, when all nodes run a version that supports accounts.
-     * @param authRequiredListener is called on every refresh, with true if any accounts exist
+     * @param startAccountsEntity starts the actor that processes account changes; called once, as
+     * soon as the cluster version supports accounts
+     * @param authRequiredListener called on every refresh with whether the API requires
+     * authentication
      */
     public AccountCache(
             NodeContext node, Runnable startAccountsEntity, Consumer<Boolean> authRequiredListener) {
@@ -100,8 +100,8 @@ public final class AccountCache implements AccountStore {
 
     /**
      * Waits until this node has read the change from the journal. Otherwise the next request of a
-     * user who has just logged in would be rejected. The wait is bounded, because the node may have
-     * been partitioned in the meantime.
+     * user who has just logged in would be rejected. The wait is bounded, because a network
+     * partition could keep the change from reaching this node.
      */
     private Reply<Accounts> awaitVisibleLocally(Reply<Accounts> reply) {
         if (reply instanceof Reply.Done<Accounts>(var stored)) {

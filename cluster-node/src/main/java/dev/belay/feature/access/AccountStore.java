@@ -18,6 +18,9 @@ public interface AccountStore {
      */
     boolean isLoaded();
 
-    /** Changes the accounts. After a successful reply, {@link #accounts} reflects the change. */
+    /**
+     * Changes the accounts. After a successful reply, {@link #accounts} reflects the change, unless
+     * this node lags behind the cluster log or was cut off in the meantime.
+     */
     CompletionStage<Reply<Accounts>> request(AccessInput request, AuditRecord audit);
 }

@@ -48,8 +48,8 @@ final class AllowedHosts {
      */
     boolean isAllowed(String host) {
         var name = hostOf(host);
-        // An external site's name cannot be an IP address, a name without a dot, or a subdomain of
-        // localhost.
+        // IP addresses, names without a dot and subdomains of localhost are always allowed, because
+        // none of them can be an external site's domain name.
         return name.startsWith("[")
                 || NicAddresses.isIpAddress(name)
                 || !name.contains(".")

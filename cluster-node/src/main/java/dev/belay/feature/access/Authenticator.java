@@ -21,15 +21,18 @@ import org.apache.pekko.http.javadsl.model.RemoteAddress;
 /**
  * Identifies the sender of a request.
  *
- * <p>A valid token or session takes precedence, even for local requests. A token either belongs to
- * an account or is the shared token from the node's configuration. The local root user needs no
- * credentials. Until the first account exists, anonymous callers are also admitted if they are
- * local or the configuration allows it.
+ * <p>A token either belongs to an account or is the shared token from the node's configuration. A
+ * valid token or session always determines the caller, even for a local request. Local processes of
+ * root or of the node's own user need no credentials.
+ *
+ * <p>Until the first account exists, anonymous callers are admitted if they are local, or if no
+ * shared token is configured. A node that has not finished loading the accounts gives these callers
+ * read-only access.
  */
 final class Authenticator {
     /**
-     * Headers that mark a proxied request. Such a request never counts as root, so a proxy can
-     * safely run as root.
+     * Headers that mark a proxied request. Such a request never counts as coming from root, even if
+     * the proxy runs as root.
      */
     private static final List<String> PROXY_HEADERS =
             List.of("Forwarded", "X-Forwarded-For", "Via");
@@ -49,7 +52,6 @@ final class Authenticator {
         this.clock = clock;
     }
 
-    /** Returns the caller, or empty if the request is not authenticated. */
     Optional<Caller> authenticate(HttpRequest request) {
         return identify(request).map(caller -> caller.withAddress(remoteHost(request)));
     }
@@ -119,7 +121,6 @@ final class Authenticator {
                         .isPresent();
     }
 
-    /** Returns the error for an unauthenticated request. */
     Problem unauthenticatedError(HttpRequest request) {
         boolean hasCredentials =
                 authorizationHeader(request).isPresent()
@@ -130,7 +131,6 @@ final class Authenticator {
                         hasCredentials, accounts.get().requiresAuthentication());
     }
 
-    /** Returns the error that asks the caller to retry after this node has loaded the accounts. */
     static Problem accountsNotLoadedError() {
         return new Problem(
                 Problem.Code.NOT_READY,

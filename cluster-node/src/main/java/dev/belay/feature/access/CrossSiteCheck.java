@@ -18,13 +18,13 @@ import org.apache.pekko.http.javadsl.model.HttpMethods;
 import org.apache.pekko.http.javadsl.model.HttpRequest;
 
 /**
- * Rejects requests that a browser sends on behalf of another site. Loopback requests may need no
- * token, so without this check any web page in a local browser could stop VMs.
+ * Rejects requests that a browser sends on behalf of another site. Without this check, any web page
+ * in a local browser could stop VMs, because some nodes accept loopback requests without a token.
  *
- * <p>There are two attacks. First, a page can send a command to this node's address. The {@code
- * Origin} header reveals that. Second, the page's domain can be pointed to this node's address
- * after the page has loaded (DNS rebinding). Only the {@code Host} header reveals that. HTTPS
- * prevents DNS rebinding, because this node has no certificate for the page's domain.
+ * <p>The {@code Origin} check detects a foreign page that sends a command to this node's address.
+ * The {@code Host} check detects DNS rebinding, in which an attacker points the page's own domain
+ * at this node. HTTPS needs no {@code Host} check, because the browser would reject this node's
+ * certificate for the attacker's domain.
  */
 final class CrossSiteCheck {
     private static final int MAX_DISPLAY_LENGTH = 100;
@@ -38,11 +38,6 @@ final class CrossSiteCheck {
      */
     private final Set<String> allowedOrigins;
 
-    /**
-     * Creates the check.
-     *
-     * @param nodes the cluster's nodes, whose names and addresses are all accepted as the host
-     */
     CrossSiteCheck(Endpoint endpoint, Collection<NodeInfo> nodes, Path fileSystemRoot) {
         usesTls = endpoint.tls().isPresent();
         allowedHosts = new AllowedHosts(endpoint, nodes, fileSystemRoot);
@@ -52,7 +47,7 @@ final class CrossSiteCheck {
                         .collect(toUnmodifiableSet());
     }
 
-    /** Returns an error if the request may come from another site's page, or else empty. */
+    /** Returns a problem if the request may come from another site's page. */
     Optional<Problem> findProblem(HttpRequest request) {
         var host = request.getHeader("Host").map(HttpHeader::value).orElse("");
         // Browsers always send a Host header, but old non-browser clients may omit it.

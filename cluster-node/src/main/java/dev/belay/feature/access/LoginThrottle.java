@@ -13,8 +13,8 @@ import org.slf4j.LoggerFactory;
  * Slows down password guessing.
  *
  * <p>Failures are counted for each combination of user name and client address, so that an attacker
- * at one address cannot lock out a user at another. They are also counted per address alone, so
- * that an attacker cannot keep the node busy by trying many names.
+ * at one address cannot lock out a user at another. A second counter covers all failures from an
+ * address, so that an attacker cannot keep the node busy by trying many names.
  */
 final class LoginThrottle {
     private static final Logger LOG = LoggerFactory.getLogger(LoginThrottle.class);
@@ -56,7 +56,6 @@ final class LoginThrottle {
 
     private record FailureCount(int failures, long lastAttemptNanos) {}
 
-    /** Creates a throttle that measures time with the given monotonic clock. */
     LoginThrottle(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
     }
@@ -113,10 +112,9 @@ final class LoginThrottle {
     }
 
     /**
-     * Logs a warning if this failure starts the throttling.
-     *
+     * Logs a warning if this failure starts the throttling, at most once a minute.
      * @param userExists whether the user exists. Unknown names are not logged, because they may be
-     *     passwords typed into the wrong field.
+     * passwords typed into the wrong field.
      */
     synchronized void onFailure(String name, boolean userExists, String address) {
         long now = nanoClock.getAsLong();

@@ -43,7 +43,7 @@ final class PasswordHash {
 
     /**
      * A placeholder for a missing hash. Checking a password against it takes as long as a real
-     * check.
+     * check, so timing does not reveal that the hash is missing.
      */
     static final PasswordHash DUMMY =
             new PasswordHash(CURRENT_COST, new byte[SALT_BYTES], new byte[HASH_BYTES]);

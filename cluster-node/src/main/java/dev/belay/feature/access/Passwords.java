@@ -20,9 +20,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Hashes and verifies passwords with Argon2id.
  *
- * <p>Each hash needs 19 MiB of the node's 160 MiB heap, so only one is computed at a time. Hashing
- * runs on a dedicated thread, so that it cannot delay lease renewal. A server may run VMs only
- * while its lease is valid.
+ * <p>Each hash needs 19 MiB of the node's 160 MiB heap, so hashes are computed one at a time.
+ * Hashing runs on a dedicated thread so that it cannot delay lease renewal. A late renewal could
+ * pause the server's VMs.
  */
 final class Passwords {
     static final int MIN_LENGTH = 8;
@@ -71,9 +71,8 @@ final class Passwords {
 
     /**
      * Returns whether the password matches the stored hash.
-     *
-     * @param storedHash empty if there is no stored password. The check then takes just as long, so
-     *     its timing does not reveal which users have a password.
+     * @param storedHash empty if there is no stored password. The check takes equally long with and
+     * without a hash, so its timing does not reveal which users have a password.
      */
     static boolean verify(String password, Optional<SecretHash> storedHash) {
         return runOnHashingThread(() -> {

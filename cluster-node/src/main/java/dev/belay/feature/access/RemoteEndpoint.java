@@ -18,8 +18,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Serves the API over HTTPS to other machines when the configured endpoint listens only on
- * loopback. The listener opens when the cluster's first account is created, or immediately with
- * {@code http.remote}.
+ * loopback. The listener opens when the cluster's first account is created, or immediately if
+ * {@code http.remote} is set.
  */
 public final class RemoteEndpoint {
     private static final Logger LOG = LoggerFactory.getLogger(RemoteEndpoint.class);
@@ -48,8 +48,8 @@ public final class RemoteEndpoint {
     public static Endpoint resolve(NodeSettings settings) {
         var endpoint = settings.httpEndpoint();
         var address = HostAddress.withoutBrackets(settings.self().address());
-        // A single-node cluster may use loopback as its node address. The endpoint then already
-        // listens on that address.
+        // No second listener is needed if the node's own address is loopback, as it may be in a
+        // single-node cluster.
         if (!endpoint.isPlainHttpOnLoopback()
                 || endpoint.port() == 0
                 || address.equals(endpoint.address())) {

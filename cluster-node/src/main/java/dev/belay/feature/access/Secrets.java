@@ -8,8 +8,8 @@ import java.security.SecureRandom;
 import java.util.Locale;
 
 /**
- * Generates and hashes random secrets. They consist of letters and digits, so that users can paste
- * them into shell commands.
+ * Generates and hashes random secrets. A secret consists of letters and digits, so that users can
+ * paste it into a shell command.
  */
 public final class Secrets {
     private static final int TOKEN_BITS = 256;
@@ -41,8 +41,8 @@ public final class Secrets {
 
     /**
      * Returns the hash of an invitation code. The input is either the code alone or the whole line
-     * that {@code belay user add} printed. The code may be followed by a dot and a certificate
-     * fingerprint, which are not hashed.
+     * that {@code belay user add} printed. If a dot and a certificate fingerprint follow the code,
+     * they are ignored.
      */
     public static SecretHash hashInvitation(String input) {
         var line = input.strip();
@@ -51,7 +51,7 @@ public final class Secrets {
     }
 
     /**
-     * Hashes a token for storage. A fast hash suffices, because tokens are too long for brute
+     * Hashes a secret for storage. A fast hash suffices, because the secrets are too long for brute
      * force.
      */
     static SecretHash hashSecret(String secret) {
@@ -59,8 +59,8 @@ public final class Secrets {
     }
 
     /**
-     * Returns the token's SHA-256 in hex. The cluster log stores only this hash, so reading the log
-     * reveals no token.
+     * Returns the secret's SHA-256 in hex. The cluster log stores only this hash, so reading the
+     * log reveals no secret.
      */
     public static String hashToHex(String secret) {
         return Sha256.hex(secret);

@@ -39,12 +39,12 @@ import org.apache.pekko.http.javadsl.model.headers.RawHeader;
 
 /**
  * Serves {@code /session}, where a client exchanges a password or token for a session cookie.
- * Scripts cannot read the cookie, and browsers do not send it with cross-site requests.
+ * JavaScript cannot read the cookie, and browsers do not send it with cross-site requests.
  */
 public final class SessionResource implements Resource {
     private static final int MAX_NAME_LENGTH = 60;
 
-    /** Leaves room for the whole line that {@code belay user add} prints. */
+    /** Long enough for a user to paste the whole line that {@code belay user add} prints. */
     private static final int MAX_INVITATION_LENGTH = 500;
 
     private final AccountStore accountStore;
@@ -288,6 +288,7 @@ public final class SessionResource implements Resource {
         return storedHash.orElseThrow();
     }
 
+    /** If the password check throws an exception, the attempt does not count toward throttling. */
     private boolean isPasswordCorrect(
             String name, String address, String password, Optional<SecretHash> storedHash) {
         try {

@@ -32,9 +32,9 @@ import org.slf4j.LoggerFactory;
  * Opens and revokes the browser sessions that are based on the cluster's shared API token. This
  * class is thread-safe.
  *
- * <p>Only logouts (revocations) are written to the replicated cluster log, so logging in needs no
- * quorum. Each node also keeps the logouts in a file, in case the cluster log is unavailable or the
- * cluster version is too old to replicate them.
+ * <p>A login is not written to the cluster log, so it needs no quorum. A revocation (logout) is
+ * written to that log. Each node also keeps the revocations in a file, in case the cluster log is
+ * unavailable or the cluster version is too old to replicate them.
  */
 public final class TokenSessions {
     private static final Logger LOG = LoggerFactory.getLogger(TokenSessions.class);
@@ -51,9 +51,9 @@ public final class TokenSessions {
     private RevokedSessions lastSaved;
 
     /**
-     * Loads the saved logouts.
-     *
-     * @param file the file that stores this node's logouts, or empty to keep them only in memory
+     * Loads the saved revocations.
+     * @param file the file that stores this node's revocations, or empty to keep them only in
+     * memory
      */
     public TokenSessions(
             ClusterReader reader,
@@ -83,7 +83,8 @@ public final class TokenSessions {
     }
 
     /**
-     * Ends a session on this node immediately. If storing the logout fails, {@link #sync} retries.
+     * Ends a session on this node immediately. If storing the revocation fails, {@link #sync}
+     * retries.
      */
     CompletionStage<Reply<RevokedSessions>> revoke(TokenSession session, AuditRecord audit) {
         localRevocations.updateAndGet(current -> current.with(List.of(session)));
@@ -91,7 +92,7 @@ public final class TokenSessions {
                 .thenCompose(_ -> replicate(session, Optional.of(audit)));
     }
 
-    /** Exchanges logouts between this node's file and the cluster log. This method blocks. */
+    /** Exchanges revocations between this node's file and the cluster log. This method blocks. */
     void sync() {
         var replicated = replicatedRevocations();
         localRevocations.updateAndGet(current -> current.with(replicated.sessions()));
@@ -140,8 +141,8 @@ public final class TokenSessions {
     }
 
     /**
-     * Reads the saved logouts. Errors are only logged, because a damaged file must not prevent the
-     * node and its VMs from starting.
+     * Reads the saved revocations. Errors are only logged, because a damaged file must not prevent
+     * the node and its VMs from starting.
      */
     private static RevokedSessions load(Path file) {
         try {

@@ -18,8 +18,8 @@ public final class AdoptionFeature {
     private AdoptionFeature() {}
 
     /**
-     * Creates the feature. {@code staging} is empty on a witness node, which only votes and runs no
-     * VMs.
+     * Creates the feature.
+     * @param staging the server's working area for VM imports, or empty on a witness
      */
     public static Feature of(NodeContext node, Optional<ImportStagingArea> staging) {
         return new Feature(
@@ -37,8 +37,8 @@ public final class AdoptionFeature {
                 "libvirt",
                 "update libvirt's definitions",
                 () -> {
-                    // A node with a stale view would conclude that a newly adopted VM has been
-                    // released.
+                    // Skip the update while this node's view of the cluster is stale. A newly
+                    // adopted VM could be missing from that view, and would be treated as released.
                     if (node.isCaughtUp().getAsBoolean() && node.reader().isCaughtUp()) {
                         sync.run();
                     }

@@ -31,6 +31,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
  * Serves the routes for adopted VMs. An adopted VM is defined and launched by libvirt, but Belay
  * decides where it runs. Each route acts on the libvirt daemon of the server that receives the
  * request.
+ * @param staging empty if this node is a witness
  */
 record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
@@ -90,6 +91,11 @@ record AdoptionResource(ApiContext api, Optional<ImportStagingArea> staging) imp
                 context -> new AdoptDomainJob(context, adoptRequest).run());
     }
 
+    /**
+     * Validates the user's choice of disks. "original" selects the files in libvirt's definition.
+     * "kept" selects the disks that a deleted VM left behind. An epoch such as "e7" selects a
+     * specific set of kept disks.
+     */
     private static String validateDiskChoice(String text) {
         if (!text.matches("original|kept|e[0-9]{1,18}")) {
             throw ProblemException.invalidParameter(

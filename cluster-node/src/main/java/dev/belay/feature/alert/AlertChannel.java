@@ -21,14 +21,11 @@ interface AlertChannel {
     Optional<DeliveryResult> lastFailure();
 
     /**
-     * Returns the ID of the problem that is reported while this channel is failing on the given
-     * node.
+     * Returns the ID of the warning (a "concern") that the cluster status shows while this channel
+     * is failing on the given node.
      */
     String failureConcernId(ServerName node);
 
-    /**
-     * Returns whether the channel's health is unknown because its first attempt is still pending.
-     */
     default boolean isFirstAttemptPending() {
         return false;
     }

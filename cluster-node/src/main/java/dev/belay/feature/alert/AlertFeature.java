@@ -21,16 +21,13 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Sets up alert delivery on a node, and the exchange of {@link NodeReport}s with the other nodes.
+ * Sets up alert delivery on a node, and the exchange of {@link NodeReport}s with the other nodes. A
+ * report contains the node's console URL and its concerns, which are problems that need an
+ * administrator's attention.
  */
 public final class AlertFeature {
     private AlertFeature() {}
 
-    /**
-     * Creates the feature.
-     *
-     * @param allowsRemoteLogin whether users can log in from other machines
-     */
     public static Feature of(
             NodeContext node, Endpoint endpoint, BooleanSupplier allowsRemoteLogin) {
         var settings = node.settings();
@@ -56,8 +53,8 @@ public final class AlertFeature {
                         transports,
                         settings.stringValue("alerts.heartbeat-url"),
                         settings.dataDir());
-        // Read the certificate only once, because the node keeps serving the same certificate until
-        // a restart, even if the file changes.
+        // Read the certificate only once. Even if the file changes, the node serves the same
+        // certificate until it restarts.
         var certificateFile = settings.stringValue("http.certificate");
         var certificateValidity =
                 certificateFile.isEmpty()

@@ -102,8 +102,9 @@ final class AlertMailer {
     private DeliveryResult send(Alert alert, String recipient, Duration timeout)
             throws InterruptedException {
         var serverResponse = new CompletableFuture<String>();
-        // Use a platform thread. On a virtual thread, a slow DNS lookup would block a carrier
-        // thread and could stall Raft, which also uses virtual threads.
+        // Resolve the server's name in advance, on a platform thread. On a virtual thread, a slow
+        // DNS lookup would block a carrier thread and could stall Raft, which also uses virtual
+        // threads.
         var dnsLookup = new FutureTask<>(() -> InetAddress.getByName(account.server()));
         Threads.daemon("alert-mail-server").start(dnsLookup);
         try {
@@ -174,7 +175,8 @@ final class AlertMailer {
                     account.user().isEmpty() ? null : readPassword());
             transport.sendMessage(
                     createMessage(session, alert), new Address[] {new InternetAddress(recipient)});
-            // The server has accepted the message, even if closing the connection fails.
+            // Report success before closing the connection, because the server has accepted the
+            // message even if closing fails.
             serverResponse.complete(transport.getLastServerResponse());
         }
     }
@@ -219,6 +221,10 @@ final class AlertMailer {
         return properties;
     }
 
+    /**
+     * Builds the mail. Follow-up alerts are sent as replies to the first alert about the same
+     * problem, so that mail clients show one conversation.
+     */
     private MimeMessage createMessage(Session session, Alert alert)
             throws MessagingException, IOException {
         var message = new FixedIdMessage(session, messageId(alert, messageIdSuffix(alert)));
@@ -243,16 +249,16 @@ final class AlertMailer {
     private static String messageIdSuffix(Alert alert) {
         return switch (alert.transition()) {
             case OPENED -> "begun";
-            // A problem can worsen twice with the same text. The random suffix keeps mail clients
-            // from hiding the second alert as a duplicate.
+            // Two WORSENED alerts for a problem can have the same text. The random suffix keeps
+            // mail clients from hiding the second alert as a duplicate.
             case WORSENED -> "worse-" + UUID.randomUUID();
             case RESOLVED, CLOSED -> "over";
         };
     }
 
     /**
-     * Returns a message ID that does not depend on the sending node, so that mail clients hide
-     * duplicates.
+     * Returns a message ID that does not depend on the sending node. If two nodes send an alert
+     * with the same start time and suffix, mail clients can hide the duplicate.
      */
     private String messageId(Alert alert, String suffix) {
         var alertKey =

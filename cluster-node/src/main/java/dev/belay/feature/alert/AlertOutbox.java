@@ -20,8 +20,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Queues the alerts for one destination, and retries until they are delivered. At most two alerts
- * are kept per problem.
+ * Queues the alerts for one destination, and retries until they are delivered. Each alert is about
+ * a {@link Concern}, which is a problem in the cluster. An <em>opening alert</em> reports that the
+ * concern is open. A <em>resolution</em> reports that it has ended. At most one opening alert is
+ * kept per concern.
  */
 final class AlertOutbox implements AlertChannel {
     private static final Logger LOG = LoggerFactory.getLogger(AlertOutbox.class);
@@ -41,9 +43,8 @@ final class AlertOutbox implements AlertChannel {
 
     /**
      * Creates an empty outbox.
-     *
      * @param probeAlert supplies an alert that tests whether a failing channel works again; used
-     *     only if no other alert is due
+     * only if no other alert is due
      */
     AlertOutbox(
             AlertTransports.Destination destination,
@@ -55,8 +56,8 @@ final class AlertOutbox implements AlertChannel {
     }
 
     /**
-     * Queues an alert. An alert about an open problem replaces the queued alerts that report that
-     * problem as open. A resolution is queued behind them.
+     * Queues an alert. A new opening alert replaces the queued opening alert for the same concern.
+     * A resolution is added behind the opening alert.
      */
     synchronized void add(Alert alert) {
         var queuedAlerts =
@@ -70,14 +71,16 @@ final class AlertOutbox implements AlertChannel {
     }
 
     /**
-     * Suppresses queued alerts that are out of date. If a problem has recurred, its resolution is
-     * withheld but kept, because the recurrence may be brief. If a problem has ended and no
-     * resolution is queued here, its alert is dropped, because another node has reported the
-     * resolution.
+     * Suppresses queued alerts that are out of date.
      *
-     * @param openIds the IDs of unresolved problems
-     * @param isSuperseded tests whether a problem has ended even though its ID is still in {@code
-     *     openIds}
+     * <p>A resolution is withheld while its concern is open again. The resolution stays queued, so
+     * that it can be sent if the concern ends again soon.
+     *
+     * <p>An opening alert is dropped if its concern has ended and no resolution is queued here. In
+     * that case, another node has already reported the resolution.
+     * @param openIds the IDs of the open concerns
+     * @param isSuperseded tests whether a concern has ended even though its ID is in {@code
+     * openIds}
      */
     synchronized void suppressOutdated(Set<String> openIds, Predicate<Concern> isSuperseded) {
         withheldResolutions =
@@ -102,7 +105,6 @@ final class AlertOutbox implements AlertChannel {
                 .filter(alert -> !withheldResolutions.contains(alert));
     }
 
-    /** Returns the IDs of the problems that have undelivered alerts. */
     synchronized Set<String> pendingConcernIds() {
         return dueAlerts().map(alert -> alert.concern().id()).collect(toSet());
     }

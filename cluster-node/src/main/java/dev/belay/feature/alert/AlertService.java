@@ -35,8 +35,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Evaluates the cluster's concerns (problems) every second, and sends alerts if this node is the
- * designated sender. The sender is the Raft leader or, without a leader, the alphabetically first
- * of the nodes that can reach each other.
+ * designated sender. The sender is normally the Raft leader. A node that is cut off from the quorum
+ * sends alerts if its name sorts first among the nodes that it can reach.
  */
 final class AlertService {
     /**
@@ -53,6 +53,7 @@ final class AlertService {
     private final BooleanSupplier isLeader;
     private final Clock clock;
     private final DeliveredAlerts deliveredAlerts;
+    /** The channels that queue alerts, as opposed to those that only send heartbeats. */
     private final List<AlertOutbox> outboxes;
     private final List<AlertChannel> channels = new ArrayList<>();
     private final List<PeriodicTask> tasks = new ArrayList<>();
@@ -135,7 +136,7 @@ final class AlertService {
 
     private void evaluate() {
         if (!isReady) {
-            // Until this node has read the cluster log, problems would wrongly appear new or
+            // Until this node has read the cluster log, concerns would wrongly appear new or
             // resolved.
             isReady = reader.isCaughtUp() || startedAt.isOlderThan(CATCH_UP_TIMEOUT);
             return;
@@ -167,7 +168,7 @@ final class AlertService {
         tracker = update.next();
         for (var alert : update.alerts()) {
             LOG.warn("alert: {}", alert.title());
-            // A channel cannot report its own failure.
+            // Do not send the alert about a channel's failure through that same channel.
             outboxes.stream()
                     .filter(outbox ->
                             alert.isResolution()
@@ -187,6 +188,10 @@ final class AlertService {
                         .toList());
     }
 
+    /**
+     * Returns whether the concern is about a channel that this node has not tried since startup.
+     * The channel may still be failing, so the concern stays open.
+     */
     private boolean isAboutUntriedChannel(Concern concern) {
         return channels.stream()
                 .anyMatch(channel ->
@@ -197,7 +202,7 @@ final class AlertService {
         return outboxes.stream().flatMap(outbox -> outbox.pendingConcernIds().stream()).collect(toSet());
     }
 
-    /** Returns a problem for each kind of channel whose last attempt failed. */
+    /** Returns a concern for each kind of channel whose last delivery attempt failed. */
     List<Concern> deliveryConcerns() {
         var concernsById = new TreeMap<String, Concern>();
         for (var channel : channels) {

@@ -10,7 +10,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Formats alerts for delivery. Control characters in titles and bodies are masked, so that
+ * Formats alerts for delivery. An alert reports a concern, which is a problem that needs an
+ * administrator's attention. Control characters in titles and bodies are masked, so that
  * user-supplied text cannot inject line breaks or escape sequences.
  */
 final class AlertText {
@@ -24,9 +25,9 @@ final class AlertText {
     private AlertText() {}
 
     /**
-     * Returns the alert as JSON. The {@code concern} field holds the problem in its API format, and
-     * the {@code text} field is for chat services. An alert, its duplicates and its resolution
-     * share the same {@code begun} timestamp.
+     * Returns the alert as JSON. The {@code text} field is for chat services. The {@code begun}
+     * field holds the time when the problem started. It has the same value in every message about
+     * that problem, including the resolution.
      */
     static String json(Alert alert) {
         var fields = Json.MAPPER.createObjectNode();

@@ -13,9 +13,8 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The configured ways of delivering alerts from this node. A hung command or receiver delays only
- * its own alerts.
- *
+ * The configured ways of delivering alerts from this node. If one destination hangs, alerts to the
+ * others are not delayed.
  * @param command a shell command to run for each alert; empty if not configured
  * @param mailer empty if mail is not configured
  */
@@ -51,6 +50,10 @@ record AlertTransports(String command, Webhook webhook, Optional<AlertMailer> ma
         }
     }
 
+    /**
+     * Returns the receivers of individual alerts. This excludes a webhook that expects periodic
+     * status reports instead.
+     */
     List<Destination> destinations() {
         var destinations = new ArrayList<Destination>();
         if (!command.isEmpty()) {

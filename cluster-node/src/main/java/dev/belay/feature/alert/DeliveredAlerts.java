@@ -21,7 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Persists the delivered alerts whose problems are still open, so that the node does not resend
- * them after a restart. If the file is lost, the only consequence is duplicate alerts.
+ * them after a restart. If the file is lost, this node may repeat alerts, and does not report the
+ * resolution of problems that ended while it was down.
  */
 final class DeliveredAlerts {
     private static final Logger LOG = LoggerFactory.getLogger(DeliveredAlerts.class);

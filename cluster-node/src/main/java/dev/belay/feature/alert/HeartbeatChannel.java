@@ -26,7 +26,7 @@ final class HeartbeatChannel implements AlertChannel {
 
     private volatile boolean hasAttempted;
 
-    // The next two fields are accessed only by the thread that calls sendDue().
+    // The next two fields are accessed only by the thread that calls {@code sendDueMessages}.
     private TimeMark lastCallAt = TimeMark.now();
     private Optional<WebhookClient.Payload> lastPayload = Optional.empty();
 
@@ -50,9 +50,9 @@ final class HeartbeatChannel implements AlertChannel {
     @Override
     public void sendDueMessages() {
         if (!isLeader.getAsBoolean()) {
-            // A follower must not retry, because its calls would hide that the leader sends no
-            // heartbeats. A former leader keeps reporting its last failure until the new leader has
-            // had time to call the URL.
+            // A follower must not call the URL, because that would mask missing heartbeats from the
+            // leader. If this node was the leader and its last call failed, keep reporting that
+            // failure until the new leader has had time to call the URL.
             if (lastPayload.isEmpty() || lastCallAt.isOlderThan(interval.multipliedBy(2))) {
                 lastFailure = Optional.empty();
             }
@@ -91,6 +91,7 @@ final class HeartbeatChannel implements AlertChannel {
         return lastFailure;
     }
 
+    /** Returns the ID under which the cluster status lists a failure of this channel. */
     @Override
     public String failureConcernId(ServerName node) {
         return AlertResolution.HEARTBEAT_ID_PREFIX + name;

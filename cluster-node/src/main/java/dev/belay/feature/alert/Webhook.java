@@ -18,8 +18,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Formats alerts for the service behind a webhook URL.
- *
+ * Formats alerts as HTTP requests for the service behind a webhook URL. An alert reports that a
+ * concern (a problem in the cluster) has arisen or been resolved.
  * @param url empty if no webhook is configured
  * @param format the value of {@code belay.alerts.webhook-format}
  */
@@ -70,10 +70,7 @@ record Webhook(String url, String format) {
                 : Service.valueOf(format.toUpperCase(Locale.ROOT).replace('-', '_'));
     }
 
-    /**
-     * Returns whether the receiver expects a periodic {@link #statusPayload} instead of individual
-     * alerts.
-     */
+    /** Returns whether the service takes a {@link #statusPayload} instead of individual alerts. */
     boolean expectsPeriodicStatus() {
         return !url.isEmpty() && service() == Service.UPTIME_KUMA;
     }
@@ -93,8 +90,8 @@ record Webhook(String url, String format) {
     }
 
     /**
-     * Returns the request for one alert. Parts of the text come from VMs and users, so this method
-     * disables chat mentions and link markup.
+     * Returns the request for one alert. The chat formats disable mentions and link markup, because
+     * the alert contains untrusted text from VMs and users.
      */
     Payload alertPayload(Alert alert) throws IOException {
         var title = AlertText.title(alert);
@@ -138,8 +135,8 @@ record Webhook(String url, String format) {
     }
 
     private ObjectNode teamsCard(Alert alert, String text) throws IOException {
-        // A URL that looks like Teams may belong to a custom Power Automate flow. Such a flow may
-        // depend on the generic JSON fields, which Belay 0.2.0 sent.
+        // With auto-detection, also include the generic JSON fields that Belay 0.2.0 sent, because
+        // the URL may belong to a custom Power Automate flow that depends on them.
         var message =
                 format.equals("auto")
                         ? (ObjectNode) MAPPER.readTree(AlertText.json(alert))

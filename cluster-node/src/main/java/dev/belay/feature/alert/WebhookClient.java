@@ -141,8 +141,9 @@ final class WebhookClient {
     }
 
     /**
-     * Removes the URL's secrets from a message. Error pages often repeat the URL, and read-only
-     * users can see the message in the cluster status.
+     * Removes the long segments of the URL's path and query from a message, because they may be
+     * secrets. Error pages often repeat the URL, and read-only users can see the message in the
+     * cluster status.
      */
     private static String redact(String text, String url) {
         var result = text;

@@ -29,7 +29,10 @@ import java.util.Set;
 public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     static final int MIN_CLUSTER_VERSION = 3;
 
-    /** Limits the VM IDs in a listing query, so that the query fits into one cluster message. */
+    /**
+     * The maximum number of VM IDs per query, chosen so that the query fits into one cluster
+     * message.
+     */
     private static final int MAX_VM_IDS = 1000;
 
     /** Whether a backup or snapshot can be read. */
@@ -117,8 +120,9 @@ public record BackupCatalog(ClusterReader reader, ServerQueries serverQueries) {
     }
 
     /**
-     * Returns whether the record refers to the backup. A record without a directory matches by name
-     * alone, because a node may have failed to record the snapshot's completion.
+     * Returns whether the record refers to the backup. Normally, both the name and the directory
+     * must match. A record without a directory matches by name alone, because a node may have
+     * completed the snapshot but failed to record the directory.
      */
     private static boolean refersTo(SnapshotRecord record, ListedBackup backup) {
         return backup.snapshot().equals(Optional.of(record.name()))

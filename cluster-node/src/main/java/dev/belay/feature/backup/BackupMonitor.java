@@ -55,9 +55,8 @@ final class BackupMonitor {
     /**
      * Waits for the backup's result. Returns empty if the backup was aborted because {@code
      * shouldContinue} returned false.
-     *
-     * @param startReply the reply to the start request; must time out by itself, because this
-     *     method waits for it indefinitely
+     * @param startReply the reply to the start request. The caller must put a timeout on this
+     * stage, because this method does not.
      */
     Optional<BackupAttempt> awaitResult(CompletionStage<Reply<Source<ProgressLine, ?>>> startReply)
             throws InterruptedException {
@@ -105,7 +104,7 @@ final class BackupMonitor {
         return Optional.empty();
     }
 
-    /** Processes a progress line. Returns the result if the backup has ended, or else empty. */
+    /** Returns the result if the line ends the backup, or else empty. */
     private Optional<BackupAttempt> onProgress(ProgressLine line) {
         if (line.error().isPresent()) {
             return failure(line.error().get());
@@ -114,8 +113,9 @@ final class BackupMonitor {
         if (!line.removedBackups().isEmpty()) {
             notes.add("removed " + String.join(", ", line.removedBackups()));
         }
-        // Any line with a byte count is treated as progress, because one percent may take hours.
-        // Servers that send byte counts detect stalls themselves.
+        // Any line with a byte count is treated as progress, because a healthy backup may report
+        // the same percentage for hours. This cannot hide a stall: a server that sends byte counts
+        // checks for stalls itself.
         if (line.percent() > lastPercent
                 || line.bytes().isPresent()
                 || line.waitingFor().isPresent()) {

@@ -29,9 +29,7 @@ final class BackupParametersFactory {
 
     /**
      * Returns the parameters for a backup that starts now.
-     *
      * @param targetDirectory the parent of the new backup's directory
-     * @param keepCount see {@link BackupParameters#keepCount}
      */
     static BackupParameters create(
             ClusterReader reader, VmSpec spec, String targetDirectory, int keepCount, Instant now) {
@@ -46,8 +44,8 @@ final class BackupParametersFactory {
     }
 
     /**
-     * Returns the directories whose files a VM still needs. For example, a restored VM needs its
-     * backup until its first start.
+     * Returns the directories that must be kept because some VM depends on their files. For
+     * example, a restored VM needs its backup until its first start.
      */
     static Set<String> directoriesInUse(ClusterReader reader) {
         return reader.vms().stream()
@@ -65,8 +63,8 @@ final class BackupParametersFactory {
      * to its image in the backup.
      */
     private static String restoreSpecJson(VmSpec spec, String directory) {
-        // Belay launches a restored or cloned VM itself, even if the original VM was adopted from
-        // libvirt.
+        // The original may be an adopted VM, which libvirt launches. A restored or cloned VM is
+        // always launched by Belay.
         var fields =
                 SpecFields.toJson(
                         spec.adopted().isEmpty()

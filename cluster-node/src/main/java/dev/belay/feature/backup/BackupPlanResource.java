@@ -39,7 +39,10 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
     private static final int MAX_DIRECTORY_LENGTH = 200;
     private static final String DEFAULT_TIME = "03:00";
 
-    /** A backup plan as the API shows it. */
+    /**
+     * A backup plan as the API shows it.
+     * @param keep the number of backups to keep, or empty to keep all
+     */
     public record BackupPlanView(
             VmName vm,
             @WireName("to") String directory,
@@ -160,6 +163,10 @@ public record BackupPlanResource(ApiContext api, BackupOwners owners) implements
         return Responses.json(200, views(plans, caller));
     }
 
+    /**
+     * A plan that was inherited from an earlier VM with the same name is shown without that VM's
+     * results.
+     */
     private List<BackupPlanView> views(BackupPlans plans, Caller caller) {
         var now = Instant.now();
         return plans.plans().stream()

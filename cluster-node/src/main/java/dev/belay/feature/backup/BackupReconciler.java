@@ -30,7 +30,10 @@ final class BackupReconciler {
     private final SnapshotRecorder recorder;
     private final BackupCatalog catalog;
 
-    /** The owners whose snapshots have been listed by every server and recorded. */
+    /**
+     * The owners whose scan for legacy snapshots is complete: every server replied, and all missing
+     * records were stored.
+     */
     private final Set<String> scannedOwnerIds = new HashSet<>();
 
     private TimeMark nextScanAt = TimeMark.now();
@@ -70,6 +73,7 @@ final class BackupReconciler {
         }
     }
 
+    /** Restarts each schedule that a new VM has inherited from a deleted VM of the same name. */
     private void restartInheritedSchedules() {
         for (var plan : node.reader().state(Singletons.BACKUP_PLANS).plans()) {
             if (owners.isScheduleLeftByUnrelatedVm(plan.vm())) {
@@ -112,8 +116,8 @@ final class BackupReconciler {
     }
 
     /**
-     * Returns whether the snapshot still needs a record. The owner is looked up again, because the
-     * snapshot may have been removed during the scan.
+     * Returns whether the snapshot exists but has no record. The owner is looked up again, because
+     * the snapshot may have been removed during the scan.
      */
     private boolean isUnrecorded(BackupCatalog.BackupView backup) {
         var owner = owners.findById(backup.vmId()).orElseThrow();

@@ -95,6 +95,10 @@ final class BackupResource implements Resource {
                         " No backup was created.", "For the requirements, see docs/backup.md."));
     }
 
+    /**
+     * Returns the name of the backup series. The retention limit {@code keep} applies to each
+     * series separately.
+     */
     private static String parseSeries(QueryParameters query) {
         var series = query.text("series").orElse(BackupOptions.MANUAL.series());
         if (!series.matches("[a-z0-9-]{1,40}")

@@ -35,8 +35,9 @@ final class BackupScheduler {
     private final Clock clock;
 
     /**
-     * The last backup's result, kept until this node has read it back from the cluster log. Until
-     * then the backup still appears due, and repeating it would prune an older backup. Only the
+     * The last backup's result, kept until this node has read it back from the cluster log. Without
+     * this field, the backup would still appear to be due and would run again. The duplicate would
+     * count toward the retention limit, so an earlier backup would be pruned too soon. Only the
      * polling thread accesses this field.
      */
     private Optional<RecordAttempt> unconfirmedResult = Optional.empty();

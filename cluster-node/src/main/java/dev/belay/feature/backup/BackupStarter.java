@@ -59,7 +59,8 @@ record BackupStarter(
     @Override
     public CompletionStage<Reply<Source<ProgressLine, ?>>> start(
             VmState.Present state, BackupParameters parameters, BackupOptions options) {
-        // This is not a handler, because a frozen guest must not wait for other API requests.
+        // Run outside the HandlerGroup, whose handlers take turns on the CPU. Starting a backup may
+        // freeze the guest's file systems, and waiting for other handlers would prolong the freeze.
         return CompletableFuture.supplyAsync(
                 () -> startBlocking(state, parameters, options), Thread::startVirtualThread);
     }
@@ -116,8 +117,8 @@ record BackupStarter(
     }
 
     /**
-     * Tries the jobs in order until a server accepts its job. If all servers refuse, the reply
-     * lists their reasons.
+     * Tries each job until a server accepts it. There is one job for each server that has a
+     * complete disk copy. If all servers refuse, the reply lists their reasons.
      */
     private Reply<Source<ProgressLine, ?>> startOnFirstAvailable(List<BackupJob> jobs) {
         var serversByRefusal = new LinkedHashMap<String, String>();
@@ -143,6 +144,7 @@ record BackupStarter(
                         .collect(joining(". ")));
     }
 
+    /** Records the started backup in the VM's state, if the VM is running. */
     private Reply<Source<ProgressLine, ?>> recordDiskJob(
             BackupJob job, Reply<Source<ProgressLine, ?>> reply) {
         boolean isSnapshot =
@@ -173,8 +175,8 @@ record BackupStarter(
     private static ServerNode.Message startMessage(
             BackupJob job, ActorRef<ServerQueryHandler.ChannelOpened> replyTo) {
         if (job.context().isEmpty() && job.disks() instanceof BackupJob.DisksInUse(var replicaId)) {
-            // A server that runs Belay 0.2.0 would choose the backups to prune by their names
-            // alone, so disable pruning.
+            // Disable pruning, because the server may still run Belay 0.2.0. That release selects
+            // backups by name alone, and could delete the wrong ones.
             return new ServerQueryHandler.StartLegacyBackup(
                     replicaId,
                     new BackupParameters(

@@ -15,8 +15,8 @@ import java.util.UUID;
 
 /**
  * Prevents the removal of a backup that is still needed by a VM, or that is pinned (reserved) by a
- * running restore. The guard first locks the backup in the cluster log, so that it cannot gain new
- * pins. Only then does the guard check which backups are in use (safety.md 33).
+ * running restore. The guard first locks the backup in the cluster log, so that no further restore
+ * can pin the backup. Only then does the guard check which backups are in use (safety.md 33).
  */
 record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implements RemovalGuard {
     private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
@@ -30,9 +30,9 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
         var lockId = UUID.randomUUID().toString();
         try {
             var updatedLocks = updateLocks(new BackupLocks.LockBackup(lockId, directory, true));
-            // Wait until the lock appears in this node's view of the cluster log. If a restore
-            // released its pin before the lock was taken, the view then also contains the restored
-            // VM.
+            // Wait until this node has read the cluster log up to the lock. Just before the lock
+            // was taken, a restore may have created a VM and released its pin. That VM may need the
+            // backup, so it must be visible to this node.
             if (updatedLocks.isEmpty()
                     || !Await.until(
                             CATCH_UP_TIMEOUT,
@@ -47,6 +47,7 @@ record ClusterRemovalGuard(ClusterReader reader, EntityRequests entities) implem
         }
     }
 
+    /** Returns the resulting locks, or empty if the request failed. */
     private Optional<BackupLocks> updateLocks(BackupLocks.Input input) {
         return Await.result(
                 entities.request(Singletons.BACKUP_LOCKS, input, Optional.empty())

@@ -37,8 +37,8 @@ record FileSystemFreeze(
             "by default, the Windows guest agent reports each freeze as a full backup, which breaks the guest's own differential backups, such as those of SQL Server. To prevent that, set the registry value VssOption to 5 (see docs/windows.md)";
 
     /**
-     * Starts the backup while the file systems are frozen.
-     *
+     * Starts the backup while the file systems are frozen. Opening a stream to {@link
+     * GuestEndpoint#FILES} freezes them.
      * @param startBackup must block until the backup has captured its view of the disks
      */
     Reply<Source<ProgressLine, ?>> withFrozenFileSystems(

@@ -31,7 +31,10 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
-/** Reverts, clones and restores VMs from their snapshots and backups. */
+/**
+ * Reverts, clones and restores VMs from their snapshots and backups. A {@link BackupOwner} is the
+ * VM that a snapshot or backup was taken of. That VM may have been deleted since.
+ */
 record RestoreResource(ApiContext api, SnapshotResource snapshotResource, BackupHistory history)
         implements Resource {
     /** The action to run on a backup once a server has verified it. */
@@ -98,9 +101,11 @@ record RestoreResource(ApiContext api, SnapshotResource snapshotResource, Backup
     }
 
     /**
-     * Wraps the action so that it fails while the VM is being backed up, because the new backup
-     * could prune the backup that the action reads. Newer cluster versions pin that backup instead,
-     * so they need no wrapper.
+     * Wraps the action so that it fails if a backup job is running for the VM. The job could prune
+     * the backup that the action reads.
+     *
+     * <p>In newer cluster versions, a backup cannot be pruned while it is being read. The action is
+     * then returned unchanged.
      */
     private RestoreAction guardAgainstPruning(
             VmName vm, HttpRequest request, RestoreAction action) {

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Records in the cluster log when a snapshot starts and how it ends. Each node records the
+ * Records the start and the outcome of each snapshot in the cluster log. Each node records the
  * snapshots that were requested through it. This class is thread-safe.
  */
 public final class SnapshotRecorder {
@@ -53,7 +53,10 @@ public final class SnapshotRecorder {
         this.self = self;
     }
 
-    /** Reserves the name, starts the snapshot, and records how its progress stream ends. */
+    /**
+     * Reserves the snapshot's name, starts the snapshot, and records how its progress stream ends.
+     * @param owner the VM to which the snapshot belongs
+     */
     Source<ProgressLine, ?> takeSnapshot(
             BackupOwner owner, String name, Supplier<Source<ProgressLine, ?>> startSnapshot) {
         if (reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION) {
@@ -140,7 +143,10 @@ public final class SnapshotRecorder {
         return isStored;
     }
 
-    /** Records a removal, and returns whether the cluster confirmed it. */
+    /**
+     * Records that a snapshot or backup was removed, and returns whether the cluster confirmed the
+     * record.
+     */
     boolean recordRemoval(BackupOwner owner, String name, String directory, Caller caller) {
         var input = new BackupPlanInput.RemoveBackup(owner.vm(), owner.id(), name, directory);
         return reader.clusterVersion() < SnapshotRecord.MIN_CLUSTER_VERSION
@@ -158,7 +164,7 @@ public final class SnapshotRecorder {
         try {
             HandlerGroup.await(entities.request(Singletons.BACKUP_PLANS, input, audit));
         } catch (RuntimeException _) {
-            // The request may have been committed despite the error. The check below finds out.
+            // The request may have been committed despite the error, so poll for its effect anyway.
         }
         return HandlerGroup.pollUntil(CATCH_UP_TIMEOUT, isVisible);
     }
@@ -172,8 +178,8 @@ public final class SnapshotRecorder {
      * cluster log. This method blocks.
      */
     void finalizeAbandonedSnapshots(boolean isLeader) {
-        // Copy the map first. An attempt that completes during the loop is removed from the map,
-        // and would appear abandoned without the copy.
+        // Use a copy of the map. An attempt that completes during the loop is removed from the live
+        // map, and its absence would make it look abandoned.
         var attemptsBeforeLoop = Map.copyOf(attempts);
         owners.pendingSnapshots()
                 .forEach((pending, vm) -> {

@@ -33,8 +33,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 import org.apache.pekko.stream.javadsl.Source;
 
 /**
- * Serves the routes for taking, listing and removing snapshots, which are named backups. The list
- * and remove routes also cover ordinary backups.
+ * Serves the routes for taking, listing and removing snapshots. A snapshot is a backup with a
+ * user-chosen name. The routes for listing and removing also cover ordinary backups.
  */
 record SnapshotResource(
         ApiContext api,
@@ -99,8 +99,8 @@ record SnapshotResource(
 
     private HttpResponse list(String vmName, HttpRequest request) {
         var query = QueryParameters.parseAndValidate(request, "vmId", "all");
-        // Scripts may wait for a snapshot to appear, so unusable snapshots are listed only on
-        // request.
+        // Unusable snapshots are listed only on request, because a script may treat any listed
+        // snapshot as ready.
         boolean includeUnusable = query.flag("all", false);
         var backups = catalog.list(findOwner(VmResource.parseName(vmName), query));
         return api.respondWith(

@@ -10,7 +10,10 @@ import java.time.Clock;
 import java.util.List;
 import java.util.Set;
 
-/** Wires up manual and monthly drills, which test failover by temporarily isolating a server. */
+/**
+ * Wires up manual and monthly drills, which test failover by temporarily isolating a server. A
+ * running drill appears in the cluster status as a {@link Concern}.
+ */
 public final class DrillFeature {
     private DrillFeature() {}
 

@@ -41,8 +41,8 @@ public record DrillPlanResource(ApiContext api) implements Resource {
             @WireName("switchOff") Optional<Boolean> allowPowerOff,
             @WireName("last") List<PastDrill> lastDrills) {
         /**
-         * Creates the view. A drill's result text may mention any VM, so it is shown only to
-         * callers that can access all VMs.
+         * Includes the drills' result texts only if the caller can access all VMs, because a text
+         * may mention any VM.
          */
         static DrillPlanView of(DrillPlan plan, Caller caller) {
             return new DrillPlanView(

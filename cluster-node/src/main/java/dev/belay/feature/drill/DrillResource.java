@@ -12,8 +12,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * Serves {@code /servers/{name}/drill}, which starts a failover drill on a server or shows the
- * server's last drill.
+ * Serves {@code /servers/{name}/drill}, which starts a drill or shows the server's last drill. A
+ * drill tests failover by temporarily isolating the server.
  */
 record DrillResource(ApiContext api, DrillService drills) implements Resource {
     private static final String POWER_OFF_PARAMETER = "switchOff";

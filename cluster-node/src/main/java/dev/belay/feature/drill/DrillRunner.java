@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts and monitors drills, which test failover by temporarily isolating a server. If this node
- * fails during a drill, only the comparison with the predicted outcome is lost: the isolation ends
- * automatically, and the cluster log records the failovers.
+ * Starts and monitors drills. A drill isolates a server temporarily, and compares the resulting
+ * failovers with a forecast. If this node fails during a drill, only that comparison is lost: the
+ * isolation ends automatically, and the cluster log records the failovers.
  */
 public final class DrillRunner implements DrillService {
     private static final Logger LOG = LoggerFactory.getLogger(DrillRunner.class);
@@ -92,9 +92,8 @@ public final class DrillRunner implements DrillService {
     @Override
     public CompletionStage<Reply<Drill>> beginDrill(ServerName server, boolean allowPowerOff) {
         return HandlerGroup.supplyAsync(() -> {
-            // Check the preconditions twice, because the cluster may change while the servers are
-            // being asked
-            // for consent.
+            // Check the preconditions twice, because the cluster may change while this node waits
+            // for the servers' replies.
             var refusal =
                     refusalReason(server, allowPowerOff)
                             .or(() -> reserveAndCheckOthersIdle(server))
@@ -120,11 +119,11 @@ public final class DrillRunner implements DrillService {
     }
 
     /**
-     * Prepares the target server, and then checks that no other server is in a drill. The order of
-     * these steps matters (see {@link DrillActor}). Unreachable servers are skipped: a server that
-     * never joined cannot be in a drill, and a failed server already violates the preconditions.
-     *
-     * @return the reason for the first refusal, or empty if all servers consent
+     * Reserves the target server for the drill, and then checks that no other server is reserved.
+     * If two drills start concurrently, at least one of them sees the other's reservation and is
+     * refused. Unreachable servers are skipped: a server that never joined cannot be in a drill,
+     * and a failed server already violates the preconditions.
+     * @return the reason for the first refusal, or empty if the drill may start
      */
     private Optional<String> reserveAndCheckOthersIdle(ServerName server) {
         var firstRefusal = askAndGetRefusal(server, DrillActor.Prepare::new);

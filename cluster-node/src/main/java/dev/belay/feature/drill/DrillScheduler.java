@@ -97,7 +97,8 @@ final class DrillScheduler {
                         .filter(ObservedNode::isServer)
                         .map(ObservedNode::name)
                         .toList();
-        // Once this is committed, no other node starts the drill, even if this node fails.
+        // Record the drill before starting it. The record prevents other nodes from starting the
+        // same drill, even if this node fails.
         if (!tryCommit(new DrillPlanInput.BeginDrill(server, servers))) {
             return;
         }
@@ -115,8 +116,8 @@ final class DrillScheduler {
         return tryCommit(
                 new DrillPlanInput.RecordDrillResult(
                         drill.server(),
-                        // OTHERWISE means that the outcome differed from the forecast. Only the VMs
-                        // count here, because a server's failure to rejoin is reported separately.
+                        // The verdict depends only on whether the VMs behaved as predicted. A
+                        // server's failure to rejoin is reported separately.
                         drill.vmsMatchedForecast() ? Verdict.AS_FORECAST : Verdict.OTHERWISE,
                         drill.summary()));
     }
@@ -127,7 +128,6 @@ final class DrillScheduler {
                 .isPresent();
     }
 
-    /** Returns the reply, or empty on failure or timeout. */
     private static <T> Optional<T> awaitReply(CompletionStage<T> reply)
             throws InterruptedException {
         try {

@@ -14,8 +14,8 @@ public final class EncryptionFeature {
     private EncryptionFeature() {}
 
     public static Feature of(NodeContext node, Tunnel tunnel) {
-        // Until this node has caught up with the cluster log, it could wrongly report that traffic
-        // is unencrypted.
+        // Add no notice to the cluster status until this node has caught up with the cluster log,
+        // because an outdated state could show the traffic as unencrypted.
         node.statusSources()
                 .addConcernSource(() ->
                         node.reader().isCaughtUp()

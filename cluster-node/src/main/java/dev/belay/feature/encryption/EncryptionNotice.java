@@ -12,6 +12,7 @@ import java.util.Optional;
 final class EncryptionNotice {
     private EncryptionNotice() {}
 
+    /** Returns the notice, or an empty list if encryption is complete. */
     static List<Concern> of(EncryptionState state) {
         if (state.mayClosePlaintextPorts()) {
             return List.of();

@@ -31,8 +31,8 @@ record EncryptionResource(ApiContext api) implements Resource {
 
     /**
      * The encryption state as the API shows it.
-     *
-     * @param plaintextClosed whether unencrypted traffic is rejected
+     * @param plaintextClosed whether the cluster has decided to reject unencrypted traffic; {@code
+     * nodes} shows which nodes already do so
      */
     record EncryptionView(
             @WireName("wanted") boolean enabled,
@@ -89,8 +89,8 @@ record EncryptionResource(ApiContext api) implements Resource {
     }
 
     /**
-     * Rotates a node's key. All nodes must be reachable, because a node that misses the new key
-     * could no longer communicate with the key's owner.
+     * Requires all nodes to be reachable, because a node that does not receive the new key could no
+     * longer communicate with the key's owner.
      */
     private HttpResponse rotateKey(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
@@ -121,8 +121,9 @@ record EncryptionResource(ApiContext api) implements Resource {
     }
 
     /**
-     * Returns the command that discards a node's lost key. The request is refused if the node is
-     * reachable: the other nodes would switch to plaintext, and the node would drop their traffic.
+     * Returns the command that discards a node's lost key. The other nodes then send plaintext to
+     * that node. The request is refused while the node is reachable, because the node would drop
+     * that plaintext traffic.
      */
     private EncryptionInput forgetKeyCommand(String name) {
         var node = requireNode(name);

@@ -95,9 +95,10 @@ final class EncryptionSync {
     }
 
     /**
-     * Returns the current members. If this node has been removed, it takes them from the cluster
-     * log instead of the node directory. It may still be the Raft leader, and must then reach nodes
-     * that joined after its removal.
+     * Returns the current members. If this node has been removed from the cluster, the list comes
+     * from the cluster log instead of {@code NodeDirectory}. The log also lists the nodes that
+     * joined after the removal. A removed node must reach those nodes too, because it may remain
+     * the Raft leader for a while.
      */
     private List<ServerName> memberNames(ServerName self) {
         var members = model.state(Singletons.MEMBERS);

@@ -6,9 +6,9 @@ import java.util.Set;
 import java.util.function.Supplier;
 
 /**
- * Decides how long removed nodes remain peers of the encrypted tunnel. Raft needs their votes until
- * the configuration change is complete. After that, they get a grace period in which to detect
- * their removal.
+ * Decides how long a removed node remains a peer of the encrypted tunnel. Raft needs the node's
+ * vote until the configuration change is complete. The node then gets a grace period in which to
+ * detect its removal.
  */
 final class RemovedPeers {
     /**
@@ -22,11 +22,9 @@ final class RemovedPeers {
 
     /**
      * Advances the grace period. The caller must invoke this method once per second.
-     *
      * @param removed the tunnel peers that are no longer members
      * @param voters returns the current Raft voters, or empty if no quorum confirms them; called
-     *     only if {@code removed} is not empty
-     * @return the removed nodes to keep as peers
+     * only if {@code removed} is not empty
      */
     Set<ServerName> pollPeersToKeep(Set<ServerName> removed, Supplier<Optional<Set<String>>> voters) {
         boolean noLongerVoting =

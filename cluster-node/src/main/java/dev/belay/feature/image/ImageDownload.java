@@ -125,8 +125,8 @@ record ImageDownload(PinnedHttpClient client, Resolver resolver, List<NodeInfo> 
         try {
             return List.of(resolver.resolve(host));
         } catch (UnknownHostException _) {
-            // The host name does not resolve if the node is a stopped container. Downloads must
-            // still work in that case.
+            // A node has no DNS entry while its container is stopped. That must not prevent
+            // downloads.
             return List.of();
         }
     }

@@ -15,6 +15,7 @@ public final class ImageFeature {
 
     private ImageFeature() {}
 
+    /** Creates the feature. A witness neither transfers nor syncs images. */
     public static Feature of(NodeContext node) {
         var imageTransfer =
                 node.inspector()

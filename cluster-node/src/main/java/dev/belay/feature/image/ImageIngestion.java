@@ -25,8 +25,7 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
 /**
  * Downloads, receives or verifies an image file, and then passes it to the importer, which adds the
  * image to the cluster.
- *
- * @param imageTransfer empty on a witness (a node that only votes and stores no images)
+ * @param imageTransfer empty on a witness, which stores no images
  */
 record ImageIngestion(
         ImageResource.Importer importer,

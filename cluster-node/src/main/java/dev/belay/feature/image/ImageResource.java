@@ -123,6 +123,9 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
                 ImageDependents.of(image, api.reader().vms()).stream().filter(canAccess).toList());
     }
 
+    /**
+     * Returns why the server has no complete copy of the image, or an empty string if it has one.
+     */
     private static String copyProblem(
             Map<ServerName, Map<String, String>> problemsByServer,
             ServerName server,
@@ -217,8 +220,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
     }
 
     /**
-     * Rejects the name of an existing image. The name is allowed if no responding server has a
-     * copy, so that a user can replace a lost image by adding the same content again.
+     * Throws if an image with this name exists and a responding server has a copy. If all copies
+     * are lost, the user can restore the image by adding the same content again.
      */
     private void refuseIfExists(String name) {
         var existing = api.state(Singletons.IMAGES).find(name);
@@ -238,7 +241,8 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
 
     /**
      * Removes an unused image. Another node may be creating a VM from the image at the same time.
-     * Servers therefore keep the file for a grace period, and for as long as any VM refers to it.
+     * In case that VM needs the image's file, servers keep the file for a grace period. They also
+     * keep it for as long as any VM refers to it.
      */
     private HttpResponse remove(String name, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
@@ -271,7 +275,9 @@ public record ImageResource(ApiContext api, Importer importer, Optional<ImageTra
         return undoRemovalIfInUse(image, caller);
     }
 
-    /** Adds the image back if another node has created a VM from it in the meantime. */
+    /**
+     * Adds the image back if a VM that uses it has appeared in this node's view during the removal.
+     */
     private HttpResponse undoRemovalIfInUse(ClusterImage image, Caller caller) {
         var name = image.name();
         var dependentVms = ImageDependents.of(image, api.reader().vms());

@@ -53,7 +53,8 @@ public final class ImageTransfer {
 
     /**
      * Takes a transfer slot and returns a path for the temporary file. Each file gets its own
-     * directory, so that a VMDK image cannot refer to another upload.
+     * directory, because a VMDK image can refer to files next to it. In a shared directory, one
+     * upload could read another.
      */
     Path reserveTemporaryFile(String name) {
         if (!transferSlots.tryAcquire()) {
@@ -96,8 +97,7 @@ public final class ImageTransfer {
         Files.createDirectories(
                 file.resolveSibling(""),
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-        // Twice the size is needed, because the image is then created from this file on the same
-        // file system.
+        // The file system must hold both this file and the image that is later created from it.
         requireFreeSpace(2 * Math.clamp(length, 0, Long.MAX_VALUE / 4));
         long received = 0;
         var digest = NativeDigest.of("SHA-256");

@@ -35,12 +35,13 @@ import org.apache.pekko.stream.javadsl.StreamConverters;
 
 /**
  * Sends a blocking GET request to a given IP address. The URL's host is used only for the Host
- * header and TLS. The JDK's clients would resolve the host again, which permits DNS rebinding.
+ * header and TLS. The JDK's HTTP clients are unsuitable because they resolve the host name again,
+ * which permits DNS rebinding.
  */
 record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslContext) {
     /**
-     * Header parsing is off because it normalizes the {@code Location} header, which would break
-     * the signature of a signed URL.
+     * Header parsing is off, because the parser would normalize the URL in the {@code Location}
+     * header. Any change to a signed URL invalidates its signature.
      */
     private static final Config SETTINGS =
             ConfigFactory.parseString(
@@ -130,8 +131,8 @@ record PinnedHttpClient(Materializer materializer, Supplier<SSLContext> sslConte
         return HttpRequest.GET("/")
                 .addHeader(RawRequestURI.create(path + query))
                 .addHeader(RawHeader.create("Accept", "*/*"))
-                // If this request reaches Belay's own API, the Via header prevents it from being
-                // authenticated as the local root user.
+                // The URL could point to Belay's own API. The Via header keeps that API from
+                // authenticating the request as the local root user.
                 .addHeader(RawHeader.create("Via", "1.1 belay"));
     }
 

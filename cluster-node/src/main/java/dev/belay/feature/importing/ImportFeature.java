@@ -28,8 +28,7 @@ public final class ImportFeature {
 
     /**
      * Returns the HTTP resources.
-     *
-     * @param staging empty on a witness (a node that only votes and runs no VMs)
+     * @param staging the server's storage for imported disks, or empty on a witness
      */
     public static List<Resource> resources(ApiContext api, Optional<ImportStagingArea> staging) {
         return List.of(new ImportResource(api, staging));
@@ -37,7 +36,7 @@ public final class ImportFeature {
 
     private static void deleteUnneededFiles(NodeContext node, ImportStagingArea staging) {
         // Delete files only if this node's VM list is up to date. A stale list could omit a VM that
-        // needs them.
+        // needs the files.
         if (node.isCaughtUp().getAsBoolean() && node.reader().isCaughtUp()) {
             staging.deleteUnneededDirectories(
                     () ->

@@ -102,8 +102,9 @@ final class ImportJob {
     }
 
     private void onFailure(Throwable failure) {
-        // If a VM may have been created, keep the copied disks. The periodic cleanup deletes them
-        // if no VM uses them.
+        // Keep the copied disks if a VM may have been created. That is possible after any creation
+        // request, unless there was only one request and it was refused. If the disks turn out to
+        // be unused, the periodic cleanup deletes them.
         boolean vmMayExist =
                 requestedVmCount > 0
                         && !(failure instanceof ProblemException e

@@ -37,8 +37,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * Serves {@code /imports}, which creates VMs from a source: files that come from another hypervisor
- * and are accessible on this server.
+ * Serves {@code /imports}, which creates VMs from another hypervisor's files. These files, called
+ * the source, must be accessible on this server.
  */
 record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) implements Resource {
     private static final int MIN_CLUSTER_VERSION = 3;
@@ -106,10 +106,7 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
         return api.tasks().trackAndRespond(request, title, Optional.empty(), job.updates());
     }
 
-    /**
-     * Waits up to {@link #READ_TIMEOUT} for the plan. Throws if the plan fails within that time,
-     * but returns normally on timeout.
-     */
+    /** Waits for the plan, and throws if it fails. Returns normally on timeout. */
     private static void awaitUpToReadTimeout(CompletableFuture<ImportPlan> plan) {
         HandlerGroup.await(
                 plan.thenApply(_ -> true)
@@ -142,8 +139,8 @@ record ImportResource(ApiContext api, Optional<ImportStagingArea> staging) imple
                         "Choose another name with --name.");
             }
         }
-        // The VMs must be able to run on this server, because no other server will have their disks
-        // when they first start.
+        // Require that the VMs can run on this server. At their first start, no other server has
+        // their disks.
         var onlyThisServer = new Placement(List.of(self), List.of(), List.of());
         try {
             creator.validate(

@@ -75,8 +75,9 @@ public final class MembershipFeature {
     }
 
     /**
-     * Opens the {@link JoinPort} and returns the fingerprint of its certificate. Returns empty if
-     * the certificate cannot be loaded or created.
+     * Starts opening the port on which new nodes ask to join, and returns the fingerprint of its
+     * certificate. Returns empty if the certificate cannot be loaded or created. A failure to bind
+     * the port is only logged.
      */
     public static Optional<Fingerprint> openJoinPort(NodeContext node, Endpoint endpoint) {
         var settings = node.settings();

@@ -81,9 +81,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
         }
 
         /**
-         * Drops the keys of removed nodes. If the new node replaces an old node, the old node's key
-         * is kept, because the old node may still have to transfer the cluster log. This exception
-         * does not apply if the two nodes have the same address.
+         * Drops the keys of removed nodes, with one exception. A node that the new node replaces
+         * may still have to transfer the cluster log. Its key is kept if its address differs from
+         * the new node's.
          */
         private static EncryptionState withoutRemovedNodes(
                 EncryptionState state, MemberList memberList, MembershipInput.Join command) {
@@ -209,8 +209,9 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
                     "This cluster's traffic is encrypted, but this machine has no WireGuard.",
                     "Use Linux 5.6 or newer, or install wireguard-go; if wg is missing, install wireguard-tools. A container needs --cap-add NET_ADMIN --device /dev/net/tun. Or turn encryption off: run 'belay cluster encrypt --off' on a cluster node.");
         }
-        // If the node already has a published key, update the key even if encryption is disabled.
-        // Peers keep encrypting traffic to such a node until it reports that it accepts plaintext.
+        // A node that already has a published key must register its new key, even while encryption
+        // is disabled. Peers need the key, because they keep encrypting until the node reports that
+        // it accepts plaintext.
         boolean hasPublishedKey = encryption.keyOf(command.name()).isPresent();
         var neededRegistration = keyRegistration.filter(_ -> encryption.enabled() || hasPublishedKey);
         if (!hasPublishedKey) {
@@ -234,8 +235,8 @@ public record MembershipResource(ApiContext api, MembershipContext context) impl
     }
 
     /**
-     * Validates the key before the node is added. A later failure would leave the node in the
-     * member list, with its token used up.
+     * Validates the key before the node is added. If the key were rejected afterward, the node
+     * would remain in the member list, and its token would be used up.
      */
     private static void validateKey(EncryptionState encryption, EncryptionInput.Admit registration) {
         if (EncryptionStateMachine.decide(encryption, Instant.now(), registration)

@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  */
 final class MembershipSync {
     /**
-     * At one poll per second, this many polls take longer than a change of the Raft configuration.
+     * Polls are one second apart. This many polls take longer than any Raft configuration change.
      */
     private static final int POLLS_TO_CONFIRM_REVOCATION = 30;
 
@@ -49,7 +49,8 @@ final class MembershipSync {
     private SavedMembers savedMembers; // Accessed only by the polling thread.
 
     /**
-     * The value of {@code cluster.voters} that still has to be committed, or 0 if there is none.
+     * The value of {@code cluster.voters} that has yet to be committed. It is 0 if the setting is
+     * absent or already committed.
      */
     private int pendingMaxVoters;
 
@@ -79,8 +80,8 @@ final class MembershipSync {
             createCluster();
         }
         // Submit the setting even if it appears unchanged, because the local view may be stale.
-        // Wait until all voters are reachable. Otherwise, reducing the number of voters could leave
-        // the reachable voters without a quorum.
+        // Submit it only while all voters are reachable. Otherwise a lower limit could remove
+        // reachable voters and leave too few for a quorum.
         if (pendingMaxVoters > 0
                 && members.isFounded()
                 && settings.nodeDirectory().unreachableVoters(model::isReachable).isEmpty()
@@ -112,9 +113,10 @@ final class MembershipSync {
     }
 
     /**
-     * Returns whether this node is still waiting to become a voter although the member list has
-     * withdrawn that vote. The condition must hold for many consecutive polls, because a leader may
-     * still be completing the promotion.
+     * Returns whether this node's pending promotion to voter has been revoked. A promotion is
+     * revoked if the member list no longer assigns this node its current Raft ID. A leader may
+     * still complete a promotion that it has already begun. To allow for that, the revocation
+     * counts only after many consecutive polls.
      */
     private boolean isPromotionRevoked() {
         boolean appearsRevoked =

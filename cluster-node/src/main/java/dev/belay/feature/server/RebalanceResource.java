@@ -37,8 +37,8 @@ record RebalanceResource(ApiContext api) implements Resource {
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
 
     /**
-     * Time spent syncing the VM to another server does not count, because a stalled sync fails by
-     * itself.
+     * Limits the wait for one migration. Time spent syncing does not count, because a stalled sync
+     * fails by itself.
      */
     private static final Duration FINISH_TIMEOUT = Duration.ofHours(12);
 
@@ -132,7 +132,8 @@ record RebalanceResource(ApiContext api) implements Resource {
                     && VmExplanation.protection(state, view) == VmExplanation.Protection.PROTECTED) {
                 return;
             }
-            // Allow a grace period, because this node's view may not include the request yet.
+            // This node's view may not include the migration request yet. A missing request
+            // therefore counts as abandoned only after START_TIMEOUT.
             boolean isAbandoned =
                     !state.vm().shouldRun()
                             || (!isOnTarget

@@ -26,8 +26,9 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * Serves {@code /servers}, which shows and manages all nodes of the cluster. That includes
- * witnesses, which vote but run no VMs. GET requests return this node's local view.
+ * Serves {@code /servers}, which shows and manages all nodes of the cluster, including witnesses.
+ * GET requests are answered from this node's local state.
+ * @param readmitVoter allows a node that has lost its Raft log to vote again
  */
 record ServerResource(
         ApiContext api, Function<ServerName, CompletionStage<Reply<NodeInfo>>> readmitVoter)
@@ -155,7 +156,7 @@ record ServerResource(
                 : Incarnation.NONE;
     }
 
-    /** Returns the node's view, omitting the VMs that the caller may not access. */
+    /** Describes the node, omitting the VMs that the caller may not access. */
     private NodeView toView(NodeInfo node, Caller caller) {
         return NodeView.of(
                 node.withVms(node.vms().stream().filter(caller::canAccess).toList()),

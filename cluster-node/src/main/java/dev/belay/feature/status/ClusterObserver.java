@@ -47,7 +47,8 @@ public final class ClusterObserver {
                                 observeNode(
                                         node,
                                         view.disarmPeriod(),
-                                        // The result of a failover drill may mention any VM.
+                                        // The result of a failover drill may mention any VM, so it
+                                        // is hidden from callers with restricted access.
                                         caller.permissions().isForAllVms()
                                                 ? reader.state(Singletons.DRILL_PLAN)
                                                 : DrillPlan.EMPTY))
@@ -60,9 +61,10 @@ public final class ClusterObserver {
                 caller.permissions().isForAllVms() ? collectConcerns(reader, nodes) : List.of());
     }
 
+    /** Returns the problems and notices that the nodes have reported. */
     private static List<Concern> collectConcerns(ClusterReader reader, List<NodeInfo> nodes) {
         // Remove duplicates: after a leader change, both the old and the new leader may report that
-        // calls to the heartbeat URL fail.
+        // they cannot reach the external monitoring service.
         var concernsById = new TreeMap<String, Concern>();
         Stream.concat(
                         reader.localNotices().stream(),

@@ -21,8 +21,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Streams cluster log entries to one client as server-sent events (SSE). The next batch is read
  * only when the client has consumed the previous batch, which bounds the memory needed for a slow
- * client. A notification about new entries carries no data and only triggers a read, so a missed
- * notification loses no entries.
+ * client.
+ *
+ * <p>A notification about new entries only triggers a read. If a notification is missed, the next
+ * read still finds those entries.
  */
 final class EventFollower {
     private static final Logger LOG = LoggerFactory.getLogger(EventFollower.class);
@@ -43,8 +45,8 @@ final class EventFollower {
     }
 
     /**
-     * Returns the entries from the given offset on. They are encoded by hand, because Pekko's SSE
-     * support cannot send the comment lines that serve as heartbeats.
+     * Streams the entries starting at the given offset. They are encoded by hand, because Pekko's
+     * SSE support cannot send the comment lines that serve as heartbeats.
      */
     static Source<ByteString, NotUsed> source(
             JournalFeed feed, long from, Predicate<Entry> filter, Duration heartbeatInterval) {
@@ -69,8 +71,8 @@ final class EventFollower {
 
     /**
      * Reads a batch at offset {@code from}, and returns it with the next offset. If there are no
-     * entries, this method waits and then returns an empty batch. Retrying recursively instead
-     * would build an ever-growing chain of futures on an idle stream.
+     * entries, this method waits and then returns an empty batch. It does not retry, because on an
+     * idle stream the retries would build an ever-growing chain of futures.
      */
     private CompletionStage<Optional<Pair<Long, List<Entry>>>> nextBatch(long from) {
         // Install the signal before reading, so that an append after the read is not missed.

@@ -81,8 +81,8 @@ final class EventResource extends AllDirectives implements Resource {
 
     private Route streamEvents(HttpRequest request) {
         var query = QueryParameters.parseAndValidate(request, "from", "name", "by");
-        // A reconnecting browser repeats the query and adds the Last-Event-ID header, so the header
-        // takes precedence.
+        // The Last-Event-ID header takes precedence, because a reconnecting browser still sends its
+        // original, outdated "from" parameter.
         var from =
                 offsetAfterLastEventId(request)
                         .orElseGet(() ->

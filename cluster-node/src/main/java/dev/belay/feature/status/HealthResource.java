@@ -19,7 +19,8 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
  * Serves {@code /health}. The liveness check succeeds whenever this process responds. The readiness
- * check succeeds only if the node can do its work, which requires a quorum.
+ * check succeeds only if the node can do its work, which requires a quorum. For authenticated
+ * callers, the readiness response also shows whether automatic failover is disarmed (switched off).
  */
 record HealthResource(ApiContext api) implements Resource {
 
@@ -60,7 +61,6 @@ record HealthResource(ApiContext api) implements Resource {
                         details));
     }
 
-    /** Responds to an unauthenticated caller, without revealing details about the cluster. */
     private HttpResponse checkReadinessWithoutDetails(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         if (!api.reader().readiness().ready()) {

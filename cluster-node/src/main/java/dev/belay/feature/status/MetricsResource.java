@@ -62,10 +62,8 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
 
     /**
      * The sources of this node's own measurements.
-     *
-     * @param lockstep statistics about VMs that run in lockstep on two servers; covers the VMs
-     *     whose primary is on this server
-     * @param leaseRenewals empty on a witness (a node that only votes)
+     * @param lockstep covers the VMs whose primary is on this server
+     * @param leaseRenewals empty on a witness
      * @param load the latest resource usage of each VM; the empty key stands for the server itself
      */
     public record LocalMetrics(
@@ -477,7 +475,7 @@ public record MetricsResource(ApiContext api, LocalMetrics localMetrics) impleme
                 "belay_lockstep_" + name, help, statistics, "vm", LockstepStatistics::vm, value);
     }
 
-    /** Builds a counter. The Prometheus writer appends {@code _total} to the name. */
+    /** The Prometheus writer appends {@code _total} to the name. */
     private static MetricSnapshot lockstepCounter(
             List<LockstepStatistics> statistics,
             String name,

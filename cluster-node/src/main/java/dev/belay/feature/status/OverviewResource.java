@@ -31,8 +31,8 @@ import org.apache.pekko.http.javadsl.model.HttpRequest;
 import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
- * Serves the cluster overview, the list of open problems, and forecasts of what would happen if a
- * node failed.
+ * Serves the cluster overview, the list of concerns (open problems), and forecasts of what would
+ * happen if a node failed.
  */
 final class OverviewResource implements Resource {
     /**

@@ -36,11 +36,11 @@ public record OverviewView(
 
     /**
      * A node in the overview.
-     *
+     * @param api the base URL of the node's API and web console
      * @param vms the number of VMs that run on the node
-     * @param failureForecast summarizes what would happen if the node failed. It is empty if the
-     *     node is unreachable or is a witness (which only votes). It is also empty in large
-     *     clusters, where clients must request each forecast separately.
+     * @param failureForecast summarizes what would happen if the node failed; empty for a witness
+     * or an unreachable node. Large clusters omit all forecasts, so clients must request each
+     * separately.
      */
     public record NodeSummary(
             ServerName name,
@@ -74,7 +74,8 @@ public record OverviewView(
                     spec.name(),
                     spec.level(),
                     condition,
-                    // Show no primary during a failover, because the primary has failed.
+                    // Show no primary while the VM's server is lost, because it is unknown whether
+                    // the VM still runs there.
                     ReplicaIds.current(state)
                             .filter(_ -> !(state instanceof FailingOver))
                             .map(ReplicaId::server),
@@ -88,9 +89,9 @@ public record OverviewView(
     }
 
     /**
-     * A failover or planned migration of one VM. The target may be the same server as the source.
-     *
-     * @param totalMs empty while in progress
+     * A failover or planned migration of one VM. If the VM restarted in place, {@code to} equals
+     * {@code from}.
+     * @param totalMs the total duration, or empty while the failover is in progress
      */
     public record FailoverSummary(
             VmName vm,

@@ -13,14 +13,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Wires up the routes for status, events, metrics and health. */
+/**
+ * Wires up the routes for status, events, metrics and health, and the task that samples the
+ * server's load.
+ */
 public final class StatusFeature {
     private StatusFeature() {}
 
     /**
      * Creates the feature.
-     *
-     * @param leaseRenewer empty on a witness (a node that only votes and runs no VMs)
+     * @param leaseRenewer empty on a witness
      */
     public static Feature of(
             NodeContext node, JournalFeed feed, Optional<LeaseRenewer> leaseRenewer) {

@@ -17,13 +17,12 @@ final class OldVersionCleanup {
     private OldVersionCleanup() {}
 
     /**
-     * Returns the cleanup task. The task is periodic because an old version may become unused at
-     * any time: each VM depends on the version that started it for as long as the VM runs.
-     *
-     * @param clusterVersion the format version that the cluster currently uses; a node cannot roll
-     *     back to an installation that does not support it
+     * Returns the cleanup task. An old version is needed until the last VM that it started has
+     * stopped. That VM can stop at any time, so the task runs periodically.
+     * @param clusterVersion the format version that the cluster currently uses; a node can roll
+     * back only to an installation that supports this format
      * @param qemuBuilds this server's QEMU builds, or {@code QemuBuilds.NONE} on a node that runs
-     *     no VMs
+     * no VMs
      */
     static PeriodicTask task(
             InstalledVersions installedVersions,

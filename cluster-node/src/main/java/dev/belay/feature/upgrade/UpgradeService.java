@@ -12,7 +12,7 @@ public interface UpgradeService {
 
     /**
      * Upgrades the cluster version immediately, if all nodes are up and support the new version.
-     * Afterward, no node can be downgraded.
+     * Afterward, no node can go back to a release that lacks this version.
      */
     CompletionStage<Reply<UpgradeStatus>> finishUpgrade();
 }

@@ -13,7 +13,7 @@ import org.apache.pekko.http.javadsl.model.HttpResponse;
 
 /**
  * Serves {@code /cluster/version}. Clients can read the versions of the cluster and its nodes, and
- * can finish a rolling update by raising the cluster version.
+ * can finish a rolling upgrade ("update" in the API) by raising the cluster version.
  */
 record VersionResource(
         ApiContext api, UpgradeService upgradeService, Supplier<Optional<String>> clusterId)

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Upgrades the cluster version, which determines the features and data formats that nodes may use.
- * The Raft leader upgrades it automatically once all nodes have supported a newer version for a
- * configured time. The delay lets operators roll back an update.
+ * Once all nodes support a newer version, the Raft leader waits for a configured delay and then
+ * upgrades automatically. During the delay, operators can go back to the previous release.
  */
 final class VersionUpgrader implements UpgradeService {
     private static final Logger LOG = LoggerFactory.getLogger(VersionUpgrader.class);

@@ -20,8 +20,8 @@ import org.apache.pekko.stream.javadsl.Source;
 
 /**
  * Pins backups while VMs are being created or restored from them. A pin is an expiring lock that
- * prevents the removal of a backup. It is needed until the cluster log records that a VM uses the
- * backup (safety.md 33).
+ * prevents the removal of a backup. The pin is needed until the cluster log records that a VM uses
+ * the backup (safety.md 33).
  */
 public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwaiter replyAwaiter) {
     public BackupPins(ApiContext api) {
@@ -36,12 +36,11 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
         sendIfSupported(new BackupLocks.LockBackup(id, directory, false));
     }
 
-    /** Releases a pin. Failures are ignored, because a leftover pin expires. */
     public void unpin(String id) {
         try {
             sendIfSupported(new BackupLocks.UnlockBackup(id));
         } catch (ProblemException _) {
-            // The pin will expire.
+            // The failure is harmless, because a leftover pin expires.
         }
     }
 
@@ -58,10 +57,7 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
                         VmResource.NOTHING_CHANGED, "Try again, or choose another backup."));
     }
 
-    /**
-     * Runs {@code storeVms}, which validates and stores the VMs. The VMs' source backups stay pinned
-     * during the call.
-     */
+    /** Keeps the VMs' source backups pinned while {@code storeVms} validates and stores the VMs. */
     <T> T withPinned(List<VmSpec> specs, Supplier<T> storeVms) {
         var work = storeVms;
         for (var directory :
@@ -85,8 +81,8 @@ public record BackupPins(ClusterReader reader, EntityRequests entities, ReplyAwa
             isOutcomeUnknown = VmCreationHandler.isOutcomeUnknown(e);
             throw e;
         } finally {
-            // A request with an unknown outcome may still be committed, so its pin is left to
-            // expire.
+            // Keep the pin if the outcome is unknown, because the VM may still be stored and need
+            // the backup. The pin expires later.
             if (!isOutcomeUnknown) {
                 unpin(id);
             }

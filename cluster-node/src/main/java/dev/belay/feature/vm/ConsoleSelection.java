@@ -16,8 +16,8 @@ final class ConsoleSelection {
 
     /**
      * Returns the log from the primary (the server that runs the VM), or else the log of the most
-     * recently started instance. A standby instance is newer than the primary's, but its log may
-     * still be empty.
+     * recently started instance. Start order alone would select a secondary, whose log may be
+     * empty.
      */
     static Optional<Console> select(
             Map<ServerName, ConsoleLog> logsByServer, Optional<ServerName> primaryServer) {

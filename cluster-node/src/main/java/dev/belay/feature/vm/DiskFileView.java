@@ -16,11 +16,10 @@ import java.util.Optional;
 
 /**
  * One server's copy of a mirrored disk, as the API shows it.
- *
- * @param complete false if the copy is partial, or if its latest writes are still in separate
- *     overlay files
- * @param newest whether no other server has a more recent copy; empty if unknown
- * @param removable whether the file can be removed, because no VM uses it or may need it
+ * @param complete false if the copy is partial, or if its latest writes are in separate overlay
+ * files
+ * @param newest false if another server has a more recent copy; empty if unknown
+ * @param removable true unless a VM uses the file or may need it
  */
 public record DiskFileView(
         ServerName server,
@@ -110,8 +109,8 @@ public record DiskFileView(
     }
 
     /**
-     * Returns whether the file belongs to this VM, and not to an earlier VM of the same name. A
-     * file that was moved aside belongs to this VM if the VM has inherited it.
+     * Returns whether the file belongs to this VM rather than to an earlier VM of the same name.
+     * Inherited files belong to this VM, including those that were moved aside.
      */
     private static boolean isOwnedBy(Present present, DiskFile file) {
         var history = present.vm().diskHistory();
@@ -119,8 +118,9 @@ public record DiskFileView(
     }
 
     /**
-     * Returns whether the file is kept as a fallback after a revert or restore. The old file is
-     * needed until the VM has run, because the backup may turn out to be missing (safety.md 29).
+     * Returns whether the file is an old disk that is kept as a fallback after a revert or restore.
+     * The new disks are created from the backup only at the VM's next start. If the backup is
+     * missing by then, the old disk is still needed (safety.md 29).
      */
     private static boolean isFallback(Vm vm, DiskFile file) {
         return !vm.diskHistory().hasRun()

@@ -15,14 +15,17 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * Determines unspecified disk formats once, before the VM is created. If a format were probed at
- * each start, a guest could change how its raw disk is interpreted by writing an image header to
- * it.
+ * Determines unspecified disk formats once, before the VM is created. If the format were probed at
+ * each start, a guest could write an image header to its raw disk and thereby change the detected
+ * format.
  */
 final class DiskFormatResolver {
     private DiskFormatResolver() {}
 
-    /** Returns the specification with missing formats filled in from the servers' reports. */
+    /**
+     * Returns the specification with each missing format replaced by the format that the servers
+     * detected.
+     */
     static VmSpec resolve(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var errors = new ArrayList<FieldError>();
         var disks = new ArrayList<DiskSpec>();

@@ -18,15 +18,18 @@ import java.time.Instant;
 public record DiskJobRecorder(ClusterReader reader, EntityRequests entities) {
     private static final int MIN_CLUSTER_VERSION = 4;
 
-    /** Kept short, because the guest's file systems may be frozen during the wait. */
+    /**
+     * The guest's file systems may stay frozen until the job is recorded. This timeout keeps the
+     * freeze short.
+     */
     private static final Duration RECORD_TIMEOUT = Duration.ofSeconds(2);
 
     /**
      * Records the job if {@code startReply} reports success, and returns that reply unchanged. If
-     * recording fails, the job keeps running, but a change to the VM may abort it. The job then
-     * reports an error.
+     * recording fails, the job keeps running, but a change to the VM may abort the job.
      *
-     * @param replicaId identifies the VM instance on which the job runs
+     * <p>The request to record the job appears in the audit log as "HoldDisks".
+     * @param replicaId the VM instance on which the job runs
      */
     public <T> Reply<T> recordIfStarted(Reply<T> startReply, DiskJob.Kind kind, ReplicaId replicaId) {
         if (!(startReply instanceof Reply.Done)

@@ -17,15 +17,16 @@ import java.util.Optional;
 import java.util.TreeSet;
 
 /**
- * Checks with the servers that a disk resize or revert can succeed, because neither can be canceled
- * once it is committed.
+ * Asks the servers whether a VM's disks can be resized, or reverted to a snapshot or backup. This
+ * is checked in advance because neither operation can be canceled once it is committed.
  */
 record DiskPreflight(VmCreationHandler creationHandler) {
     private static final int MIN_CLUSTER_VERSION = 3;
 
     /**
-     * Returns each server's storage status, or fails if a backup is running. A resize or revert
-     * would abort the backup, and the backup might prune data that a revert needs.
+     * Returns the storage status of each server that responds, or throws if a backup, snapshot or
+     * resize may be running. A resize or revert would abort a running backup. A running backup
+     * might also prune data that a revert needs.
      */
     Map<ServerName, ServerQueryHandler.StorageStatusResponse> requireNoDiskJob(VmName vm) {
         creationHandler
@@ -34,8 +35,8 @@ record DiskPreflight(VmCreationHandler creationHandler) {
                 .ifPresent(reason -> {
                     throw conflict(reason, "Finish the update first, or stop the VM.");
                 });
-        // Backups run on the servers with up-to-date disk copies. A server that is down must not
-        // block a revert.
+        // Require a reply from each server with up-to-date disks, because backups run there.
+        // Exclude unreachable servers, so that a failed server cannot block a revert.
         var requiredServers =
                 creationHandler.reader().vms().stream()
                         .map(VmState.Present::vm)

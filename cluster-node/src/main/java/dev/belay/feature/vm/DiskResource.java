@@ -37,9 +37,8 @@ public record DiskResource(ApiContext api) implements Resource {
             "List disk files: belay vm disks, or GET /api/v1/disks.";
 
     /**
-     * The list of disk files.
-     *
-     * @param unresponsive the servers that did not respond, whose files are missing from the list
+     * The response of {@code GET /disks}.
+     * @param unresponsive the servers whose files are missing from the list
      */
     public record DiskListView(
             List<DiskFileView> disks, @WireName("silent") List<ServerName> unresponsive) {}
@@ -64,7 +63,6 @@ public record DiskResource(ApiContext api) implements Resource {
                         unresponsiveServers(filesByServer)));
     }
 
-    /** Removes the file identified by the {@code server} and {@code path} query parameters. */
     HttpResponse remove(HttpRequest request) {
         var query = QueryParameters.parseAndValidate(request, "server", "path");
         var server = requiredParameter(query, "server");
@@ -107,6 +105,7 @@ public record DiskResource(ApiContext api) implements Resource {
                 .orElseGet(() -> DiskFileView.of(server, file, state));
     }
 
+    /** Returns whether the VM with this history takes over the file from a deleted VM. */
     private static boolean inheritsFile(DiskHistory history, DiskFile file) {
         return history.inheritance()
                 .filter(inheritance -> inheritance.vm().equals(file.vm()))

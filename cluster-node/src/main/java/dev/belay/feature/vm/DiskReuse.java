@@ -20,10 +20,9 @@ import java.util.regex.Pattern;
 
 /**
  * The options that let a new VM reuse the mirrored disks of a deleted VM.
- *
  * @param requested whether to reuse disks at all
- * @param lastEpoch the deleted VM's last epoch (instance number), which distinguishes deleted VMs
- *     of the same name; may be empty if only one of them left disks
+ * @param lastEpoch the deleted VM's last epoch (instance number); required only if several deleted
+ * VMs of the same name left disks
  * @param sourceVm the deleted VM's name; empty if it is the same as the new VM's name
  */
 record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> sourceVm) {
@@ -57,8 +56,8 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
     }
 
     /**
-     * Returns the specifications with the deleted VM's default instance ID, so that cloud-init does
-     * not treat the guest as a new machine.
+     * Makes the deleted VM's name the default cloud-init instance ID, so that cloud-init does not
+     * treat the guest as a new machine.
      */
     SpecBody.Specs withCloudInitIdentity(SpecBody.Specs specs) {
         return sourceVm.map(sourceName ->
@@ -82,7 +81,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
 
     /**
      * Returns the orphaned disks that these options select, or an empty list if the choice is
-     * ambiguous.
+     * ambiguous. Disks that were detached from a VM before its deletion are never selected.
      */
     List<OrphanedDisks> select(List<OrphanedDisks> available) {
         var candidates = available.stream().filter(orphans -> !orphans.detached()).toList();
@@ -116,10 +115,7 @@ record DiskReuse(boolean requested, Optional<Epoch> lastEpoch, Optional<VmName> 
         };
     }
 
-    /**
-     * Returns false only if the files are known to have been removed. If a server with an
-     * up-to-date copy did not respond, its files are assumed to exist.
-     */
+    /** Assumes that the files exist if a server with an up-to-date copy did not respond. */
     private static boolean mayStillExist(
             VmName vm, OrphanedDisks orphans, Map<ServerName, List<DiskFile>> filesByServer) {
         return !filesByServer.keySet().containsAll(orphans.upToDateServers())

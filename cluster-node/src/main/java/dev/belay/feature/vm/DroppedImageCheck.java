@@ -14,16 +14,18 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Prevents a disk from shrinking when a new specification drops the disk's source image and gives a
- * size instead. Only the disk files reveal the actual size. If the specified size were smaller, the
- * disk could not be fully copied to another server.
+ * Prevents a new VM specification from giving a disk a size that is smaller than the disk's
+ * existing file. Such a disk could not be fully copied to another server.
+ *
+ * <p>This check applies when the new specification replaces a disk's source image with an explicit
+ * size. The disk's actual size is then known only from its files.
  */
 final class DroppedImageCheck {
     private DroppedImageCheck() {}
 
     /**
-     * Returns the VM's attached and detached mirrored disks. A new specification may reuse any of
-     * them, so the attached disks are also represented as {@link OrphanedDisks}.
+     * Returns the mirrored disks that a new specification of the VM may reuse. The result includes
+     * both attached and detached disks, despite the name {@link OrphanedDisks}.
      */
     static List<OrphanedDisks> reusableDisks(Vm vm) {
         var attachedDisks =
@@ -56,8 +58,8 @@ final class DroppedImageCheck {
     }
 
     /**
-     * Throws if the specification replaces a disk's image with a size below the disk's actual size.
-     *
+     * Throws if the specification drops a disk's image and gives a size below the disk's actual
+     * size.
      * @param vm the VM under whose name the files are stored
      */
     static void refuseShrinking(

@@ -13,10 +13,10 @@ import java.util.stream.Stream;
 
 /**
  * The report of one failover, as a timeline.
- *
  * @param number the failover's sequence number, or 0 for a planned migration
  * @param startedAt when the first symptom was observed
- * @param totalMs the time from the first symptom until the VM ran again; empty until then
+ * @param totalMs the time from the first symptom until the VM ran again; empty while the failover
+ * is in progress
  */
 public record FailoverView(
         int number,
@@ -43,7 +43,10 @@ public record FailoverView(
             @WireName("what") String description,
             Optional<Long> tookMs) {}
 
-    /** Returns the VM's completed failovers, oldest first, followed by any failover in progress. */
+    /**
+     * Returns the VM's most recent completed failovers, oldest first, followed by any failover in
+     * progress.
+     */
     static List<FailoverView> listFor(Vm vm) {
         return Stream.concat(vm.failoverReports().stream(), vm.failover().stream())
                 .map(FailoverView::of)

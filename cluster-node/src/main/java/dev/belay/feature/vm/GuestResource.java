@@ -95,8 +95,8 @@ record GuestResource(ApiContext api) implements Resource {
     }
 
     /**
-     * Returns the payload as a stream, because a message may be fragmented. Clients may send
-     * keystrokes as text messages.
+     * Returns the payload as a stream, because a message may be fragmented. Text messages are
+     * accepted too, because clients may use them for keystrokes.
      */
     private static Source<ByteString, NotUsed> toBytes(Message message) {
         return message.isText()

@@ -30,8 +30,8 @@ record HardwareResolver(ClusterReader reader) {
     private static final int SLOTS_MIN_CLUSTER_VERSION = 4;
 
     /**
-     * Resolves the hardware of a new VM. During a rolling update, the defaults include only
-     * hardware that older nodes support.
+     * Resolves the hardware of a new VM. While the cluster version is too old for hardware
+     * settings, omitted settings stay unspecified, so that nodes on an old release can run the VM.
      */
     VmSpec forNewVm(VmSpec spec) {
         var automaticValues =
@@ -83,6 +83,7 @@ record HardwareResolver(ClusterReader reader) {
                 currentSpec);
     }
 
+    /** Fills in device identities such as MAC addresses, preserving those of existing devices. */
     static VmSpec withDeviceIdentitiesOf(VmSpec desiredSpec, VmSpec currentSpec) {
         return DeviceIdentity.resolve(
                 desiredSpec,
@@ -99,8 +100,9 @@ record HardwareResolver(ClusterReader reader) {
     }
 
     /**
-     * Rejects device slots, a boot order and CPU flags until all nodes support them. Before then,
-     * such a specification cannot even be sent to a server for validation.
+     * Rejects a specification that sets device slots, a boot order or CPU flags, unless all nodes
+     * support these settings. Without that support, the specification cannot even be sent to a
+     * server for validation.
      */
     void requireSupported(VmSpec spec) {
         if (spec.slots().isEmpty()

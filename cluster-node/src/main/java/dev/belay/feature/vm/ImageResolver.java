@@ -29,10 +29,9 @@ record ImageResolver(Images images) {
     }
 
     /**
-     * Returns the specification with its image names resolved.
-     *
-     * @param currentSpec the VM's current specification, or empty for a new VM. An existing VM
-     *     keeps its images even if their names have since been reassigned.
+     * Returns the specification with its image names resolved. An existing VM keeps each image that
+     * it uses, even if the image's name has since been given to another image.
+     * @param currentSpec the VM's current specification, or empty for a new VM
      */
     VmSpec resolve(VmSpec desiredSpec, Optional<VmSpec> currentSpec) {
         var errors = new ArrayList<FieldError>();
@@ -101,6 +100,10 @@ record ImageResolver(Images images) {
         return new CdromSpec(drive.name(), Optional.of(reference));
     }
 
+    /**
+     * Returns the image's reference, preferring an image that the VM already uses. For an unknown
+     * image, records an error and returns the name unchanged.
+     */
     private String findReference(
             String name, String field, List<String> currentFiles, List<FieldError> errors) {
         return Stream.concat(

@@ -10,8 +10,8 @@ import dev.belay.model.spec.VmSpec;
 import java.util.Map;
 
 /**
- * Builds the error for creating a VM whose name is taken. The error states whether the existing VM
- * matches the requested specification.
+ * Builds the error for creating a VM whose name is taken. The error's {@code asDescribed} field
+ * states whether the existing VM matches the requested specification.
  */
 final class NameTakenProblem {
     private NameTakenProblem() {}

@@ -23,13 +23,13 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
- * Checks that at least one server could run a new VM, because the VM would otherwise wait forever.
- * A server that is currently full is still eligible, because the VM can wait for free capacity.
+ * Rejects a VM that no reachable server can run, because such a VM might wait forever. A server
+ * that is currently full counts as eligible, because its capacity may become free.
  */
 record PlacementValidator(ClusterReader reader) {
     /**
-     * Rejects a placement that refers to unknown servers, so that a VM never waits because of a
-     * typo. A new server must be added to the cluster's configuration first.
+     * Rejects a placement that names an unknown server. Otherwise a typo could leave the VM waiting
+     * for a server that does not exist.
      */
     void rejectUnknownServers(VmSpec spec) {
         var knownServers =
@@ -62,10 +62,13 @@ record PlacementValidator(ClusterReader reader) {
                 .toList();
     }
 
-    /** Throws if none of the servers that sent a report can run the VM. */
+    /**
+     * Throws if no reachable server that the placement allows can run the VM. A reachable server
+     * that did not respond counts as ineligible.
+     */
     void requireEligibleServer(VmSpec spec, Map<ServerName, EligibilityReport> reports) {
         var problemsByServer = findProblems(spec, reports);
-        // If no server responded, no obstacle is known, and the VM waits for a server to come up.
+        // If no allowed server is reachable, the VM is accepted and waits for a server to come up.
         if (problemsByServer.isEmpty()
                 || problemsByServer.values().stream().anyMatch(List::isEmpty)) {
             return;
@@ -101,7 +104,6 @@ record PlacementValidator(ClusterReader reader) {
         return formatGroupedByMessage(warningsByServer);
     }
 
-    /** Formats the messages, combining servers whose messages are identical. */
     private static List<String> formatGroupedByMessage(Map<String, List<String>> messagesByServer) {
         var serversByMessages = new LinkedHashMap<List<String>, List<String>>();
         messagesByServer.forEach((server, messages) ->

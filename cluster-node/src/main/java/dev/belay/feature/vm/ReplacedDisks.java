@@ -17,8 +17,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Checks and warnings that concern a VM's old disks after a revert to a snapshot or backup has
- * replaced them.
+ * Provides checks and warnings about the disks that a VM had before it was reverted to a snapshot
+ * or backup. Their files remain on the servers, and the VM's disk history lists them as {@link
+ * OrphanedDisks}.
  */
 final class ReplacedDisks {
     private ReplacedDisks() {}
@@ -74,7 +75,7 @@ final class ReplacedDisks {
     }
 
     /**
-     * Adds a warning for each new disk that reuses the name of an older disk but does not get that
+     * Adds a warning for each new disk that reuses the name of a former disk but does not get that
      * disk's data.
      */
     static VmCreationHandler.ValidatedSpec withReusedNameWarnings(

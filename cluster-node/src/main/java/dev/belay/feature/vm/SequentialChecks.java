@@ -7,9 +7,9 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Runs checks one at a time, and retries a check if a server times out. A server responds slowly
- * just after it has copied large disks. Failing the request at that point would discard hours of
- * copying.
+ * Runs the checks for an API request one at a time, and retries a check if a server times out. A
+ * server responds slowly just after it has copied large disks for the request. Failing the request
+ * at that point would discard hours of copying.
  */
 final class SequentialChecks {
     /** No backoff is needed, because each failed attempt has already waited several seconds. */

@@ -24,11 +24,11 @@ import org.apache.pekko.http.javadsl.model.HttpEntity;
 
 /**
  * A partial update of a VM's specification. Omitted fields keep their values.
- *
  * @param diskSizes the new sizes in MiB, by disk name
  * @param secureBoot2023 whether to add Microsoft's 2023 Secure Boot certificates if they are
- *     missing
- * @param metadataUpdate applies the new description, tags, start order and anti-affinity group
+ * missing
+ * @param metadataUpdate applies the new description, tags, start order ("after") and anti-affinity
+ * group ("apart")
  */
 record SpecPatch(
         Optional<Integer> cpus,

@@ -74,8 +74,8 @@ record VerifyResource(ApiContext api) implements Resource {
     }
 
     /**
-     * Merges the secondary's stream into the primary's progress stream. The secondary sends
-     * nothing, but its stream stays open until it is consumed.
+     * Merges the secondary's stream into the primary's progress stream. The secondary's stream
+     * carries no data, but must be consumed so that it closes.
      */
     private static Reply<Source<ProgressLine, ?>> mergeStreams(
             Source<ProgressLine, ?> secondaryStream, Reply<Source<ProgressLine, ?>> primaryReply) {
@@ -117,6 +117,10 @@ record VerifyResource(ApiContext api) implements Resource {
         }
     }
 
+    /**
+     * Returns why the VM lacks two copies to compare. If the VM has a "disk lender", it runs on the
+     * disks of its mirror server, and its local copy is outdated.
+     */
     private static Optional<String> diskCopyRefusal(VmState.Present state) {
         var vm = state.vm();
         if (!vm.spec().isMirrored()) {

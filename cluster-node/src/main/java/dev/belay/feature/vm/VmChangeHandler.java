@@ -92,6 +92,10 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
         return change;
     }
 
+    /**
+     * Applies the change. The new specification may use backups as disk images. Those backups are
+     * pinned during the call, so that they cannot be deleted.
+     */
     HttpResponse apply(Present state, VmSpec requested) {
         return creationHandler
                 .backupPins()
@@ -182,7 +186,7 @@ record VmChangeHandler(VmCreationHandler creationHandler) {
 
     /**
      * Validates the new specification if the change affects what the VM requires of a server. Other
-     * changes skip validation, so they remain possible for a VM that would no longer pass it.
+     * changes skip validation, so they are possible even for a VM that would fail validation now.
      */
     private VmCreationHandler.ValidatedSpec validateIfNeeded(Vm vm, VmSpec newSpec) {
         var current = vm.spec();

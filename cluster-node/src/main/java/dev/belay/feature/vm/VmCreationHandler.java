@@ -121,6 +121,7 @@ record VmCreationHandler(
         return backupPins().withPinned(body.specs(), () -> create(body, diskReuse, start, ifMissing));
     }
 
+    /** Returns the helper that protects backups from deletion while VMs are created from them. */
     BackupPins backupPins() {
         return new BackupPins(reader, entities, replyAwaiter);
     }
@@ -211,7 +212,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Applies the hardware defaults for new VMs. A default is skipped until all nodes support it.
+     * Applies the defaults for new VMs. For example, a new VM gets a screen, and its VAPIC (QEMU's
+     * APIC option ROM) is disabled. A default is applied only if all nodes support it.
      */
     private VmSpec withDefaultHardware(VmSpec spec) {
         boolean supportsScreens = reader.clusterVersion() >= SCREEN_MIN_CLUSTER_VERSION;
@@ -232,8 +234,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Returns the VM with the same name, if any. Its entity is queried only if the VM appears in
-     * this node's view.
+     * Returns the VM with the same name, if any. Its entity is queried only if this node's copy of
+     * the cluster state lists the VM.
      */
     private Optional<Present> findExisting(VmSpec spec) {
         return reader.vms().stream().noneMatch(vm -> vm.name().equals(spec.name()))
@@ -258,6 +260,10 @@ record VmCreationHandler(
         return lookup.state() instanceof Present vm ? Optional.of(vm) : Optional.empty();
     }
 
+    /**
+     * Keeps the existing VM if {@code ifMissing} is set and the VM matches the specification
+     * ("asDescribed"). Otherwise throws a name-taken error.
+     */
     private static Plan planForExisting(Present existing, VmSpec spec, boolean ifMissing) {
         var problem = NameTakenProblem.of(existing.vm(), spec);
         if (ifMissing && Boolean.TRUE.equals(problem.extensions().get("asDescribed"))) {
@@ -266,16 +272,14 @@ record VmCreationHandler(
         throw new ProblemException(problem);
     }
 
-    /** Validates a specification and fills in missing disk formats. */
     ValidatedSpec validate(VmSpec spec, List<VmSpec> batch) {
         return validate(spec, spec, batch);
     }
 
     /**
      * Validates a specification and fills in missing disk formats.
-     *
-     * @param specForServers the version that is sent to the servers for checking. It omits images
-     *     that the VM no longer reads.
+     * @param specForServers the specification that the servers check. It omits images that the VM
+     * no longer reads.
      */
     ValidatedSpec validate(VmSpec spec, VmSpec specForServers, List<VmSpec> batch) {
         requireNoConflicts(spec, batch);
@@ -319,8 +323,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Warns if the start order refers to unknown VMs. Those VMs may be created later, but a typo is
-     * more likely.
+     * Warns if the start order refers to unknown VMs. An unknown name is probably a typo. It is not
+     * an error, because that VM may be created later.
      */
     List<String> unknownStartAfterWarnings(VmSpec spec, List<VmSpec> batch) {
         return spec.startAfter().stream()
@@ -410,8 +414,8 @@ record VmCreationHandler(
     }
 
     /**
-     * Fails if the specification replaces an existing disk's image with a size that would shrink
-     * the disk.
+     * Fails if the new specification would shrink a disk. This can happen if the specification
+     * drops the image from which a disk was created, and gives a size instead.
      */
     void refuseShrinkingDisks(VmSpec desired) {
         var existing = lookUp(desired.name());
@@ -470,8 +474,8 @@ record VmCreationHandler(
 
     /**
      * Deletes the VMs that a failed batch has definitely created. If the outcome of a creation is
-     * unknown, the VM is listed in the error but not deleted, because it may belong to another
-     * client.
+     * unknown, that VM is only listed in the error. Deleting it would be unsafe, because another
+     * client may have created a VM with that name.
      */
     private RuntimeException rollBack(
             List<Plan> plans, List<CompletableFuture<VmView>> creations, RuntimeException failure) {

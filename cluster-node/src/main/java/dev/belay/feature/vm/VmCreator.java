@@ -10,8 +10,9 @@ import dev.belay.model.spec.VmSpec;
 import java.util.List;
 
 /**
- * Lets other features create VMs without starting them. The checks are the same as for {@code POST
- * /vms}.
+ * Lets other features create VMs without starting them. Specifications are validated as for {@code
+ * POST /vms}, but this class does not check the caller's permissions, resolve image names or pin
+ * backups.
  */
 public final class VmCreator {
     private final VmCreationHandler creationHandler;
@@ -28,13 +29,19 @@ public final class VmCreator {
         creationHandler.planAll(specs);
     }
 
-    /** Creates all of the VMs or none, and returns the warnings for each VM. */
+    /**
+     * Creates the VMs, and returns the warnings for each VM. If a creation fails, this method tries
+     * to delete the VMs that it has created.
+     */
     public List<List<String>> create(List<VmSpec> specs) {
         var views = creationHandler.createStopped(specs);
         return views.stream().map(VmView::warnings).toList();
     }
 
-    /** Throws if the VM conflicts with another VM or exceeds a limit. No server is queried. */
+    /**
+     * Throws if the VM conflicts with another VM or would exceed the maximum number of VMs. No
+     * server is queried.
+     */
     public void checkVmLimitAndConflicts(VmSpec spec) {
         creationHandler.enforceVmLimit(List.of(spec));
         creationHandler.requireNoConflicts(spec, List.of());

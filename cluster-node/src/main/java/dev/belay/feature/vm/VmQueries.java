@@ -36,7 +36,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Queries the servers for VM information that is not part of the replicated cluster state. Every
- * query has a timeout, and all queries except {@link #openGuestStreams} block.
+ * query has a timeout. All methods block, except for {@link #openGuestStreams}.
  */
 public record VmQueries(ClusterReader reader, ServerQueries servers) {
     /** The first cluster version in which servers support clock lag queries and guest streams. */
@@ -44,7 +44,10 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
 
     private static final int TRANSFERS_MIN_CLUSTER_VERSION = 4;
 
-    /** Kept short, because statistics are an optional part of a response. */
+    /**
+     * The timeout is short, because a response should omit the statistics rather than wait for
+     * them.
+     */
     private static final Duration STATISTICS_TIMEOUT = Duration.ofMillis(500);
 
     private static final Duration CONSOLE_TIMEOUT = Duration.ofSeconds(2);
@@ -95,8 +98,8 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
     }
 
     /**
-     * Returns the overhead of running the VM in lockstep on two servers, or empty if the VM is not
-     * in lockstep.
+     * Returns the overhead of lockstep, or empty if the VM is not in lockstep or its primary
+     * reports no statistics in time.
      */
     Optional<LockstepStatistics> lockstepStatistics(Present state) {
         var reply =
@@ -184,7 +187,11 @@ public record VmQueries(ClusterReader reader, ServerQueries servers) {
         return ConsoleSelection.select(logs, ReplicaIds.current(state).map(ReplicaId::server));
     }
 
-    /** Opens a stream to the guest, on whichever server runs it. */
+    /**
+     * Opens a stream to the guest, on whichever server runs the VM. {@link GuestEndpoint#FILES} has
+     * a longer timeout, because the server must first wait for the guest to freeze its file
+     * systems.
+     */
     public CompletionStage<Reply<RemoteStreams>> openGuestStreams(Present state, GuestEndpoint endpoint) {
         var name = state.name();
         var replicaId =

@@ -28,9 +28,10 @@ record VmReboot(
     }
 
     /**
-     * Polls until the VM is stopping, then requests the start. A stop first terminates the VM's
-     * standby copy, and only then shuts down the guest. A start request during the first step would
-     * cancel the stop.
+     * Waits until the guest is shutting down, and then sends the start request. A stop first
+     * terminates the VM's secondary or mirror, and a start request during that step would cancel
+     * the stop. On timeout, this method sends the start request anyway and reports the reboot as
+     * canceled.
      */
     private VmState awaitStoppingThenStart(VmState state) {
         for (int poll = 0; poll < MAX_POLLS && !isGuestStoppingOrDown(state); poll++) {
@@ -38,8 +39,8 @@ record VmReboot(
             try {
                 state = currentState.get();
             } catch (RuntimeException _) {
-                // The stop request is already committed, so the start request must be sent even if
-                // polling fails.
+                // Send the start request even if polling fails. The stop request is already
+                // committed, so the VM would otherwise stay stopped.
             }
         }
         var stateAfterStart = sender.send(vm, new VmInput.Start());

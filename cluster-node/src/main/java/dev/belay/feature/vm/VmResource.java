@@ -62,7 +62,6 @@ public final class VmResource {
     private final VmCreationHandler creationHandler;
     private final VmChangeHandler changeHandler;
 
-    /** Creates a resource that acts on behalf of the given caller. */
     VmResource(ApiContext api, Caller caller) {
         this.reader = api.reader();
         this.entities = api.entities();
@@ -159,7 +158,8 @@ public final class VmResource {
     }
 
     /**
-     * Returns the VM's view, including the live statistics that must be queried from its servers.
+     * Returns the VM's API representation, including the live statistics that must be queried from
+     * its servers.
      */
     private VmView detailedView(Present vm, boolean isUpToDate) {
         var statisticsFuture = HandlerGroup.supplyAsync(() -> queries.lockstepStatistics(vm));
@@ -204,10 +204,6 @@ public final class VmResource {
                 .orElseGet(() -> Responses.text(""));
     }
 
-    /**
-     * Applies the specification in the request body. The VM's name comes from that specification,
-     * not from the path.
-     */
     private HttpResponse replaceSpecOfVmNamedInBody(HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         var command = VmChangeHandler.parseRequest(request);
@@ -227,7 +223,6 @@ public final class VmResource {
                 parseName(name), SpecPatch.read((HttpEntity.Strict) request.entity())::applyTo);
     }
 
-    /** Inserts an ISO into one of the VM's CD drives. The VM may be running. */
     private HttpResponse insertIso(String name, String driveName, HttpRequest request) {
         QueryParameters.parseAndValidate(request);
         return updateSpec(
@@ -301,6 +296,10 @@ public final class VmResource {
         return Responses.json(202, VmView.of(vm, state, reader.view()));
     }
 
+    /**
+     * Deletes a VM. Only an admin may delete an adopted VM (a libvirt VM that Belay protects in
+     * place).
+     */
     private HttpResponse delete(String name, HttpRequest request) {
         if (caller.permissions().role() != Role.ADMIN
                 && reader.vms().stream()
@@ -481,11 +480,6 @@ public final class VmResource {
         };
     }
 
-    /**
-     * A VM that was found.
-     *
-     * @param isUpToDate whether the state is known to be up to date
-     */
     private record ExistingVm(Present state, boolean isUpToDate) {}
 
     Present requireVm(VmName vm) {

@@ -48,6 +48,10 @@ public final class VmRestorer {
         return ReplacedDisks.detachWarning(currentSpec, spec);
     }
 
+    /**
+     * Rejects a change to the disk list of a VM that was adopted from libvirt, because its libvirt
+     * definition lists the disks.
+     */
     private static void requireSameDisksIfAdopted(VmSpec currentSpec, VmSpec spec) {
         if (currentSpec.adopted().isPresent() && !diskNames(spec).equals(diskNames(currentSpec))) {
             throw ProblemException.conflict(
@@ -59,7 +63,8 @@ public final class VmRestorer {
 
     private VmState validateAndCommitRevert(VmState.Present state, VmSpec spec, long restoredBytes) {
         var currentSpec = state.spec();
-        // Refuse before the preflight sends the specification to nodes that may not support it.
+        // Check first that all nodes support the specification, because the preflight check sends
+        // it to other nodes.
         creationHandler.requireNoConflicts(spec, List.of());
         new HardwareResolver(creationHandler.reader()).requireSupported(spec);
         var preflight =
@@ -91,7 +96,7 @@ public final class VmRestorer {
                 .withWarnings(ReplacedDisks.detachWarning(currentSpec, spec).stream().toList());
     }
 
-    /** Fails while a backup of the VM is in progress. */
+    /** Throws while a disk job, such as a backup, is running for the VM. */
     public void requireNoDiskJob(VmName vm) {
         new DiskPreflight(creationHandler).requireNoDiskJob(vm);
     }
@@ -124,8 +129,9 @@ public final class VmRestorer {
     }
 
     /**
-     * Returns the current specification, but takes the mirrored disks and the firmware settings
-     * from the saved specification. The disks' contents depend on those settings.
+     * Returns the current specification, but takes the mirrored disks and the firmware and TPM
+     * settings from the saved specification. The disks' contents depend on those settings. A VM
+     * that has a generation ID gets a new ID.
      */
     static VmSpec revertedSpec(VmSpec currentSpec, VmSpec savedSpec) {
         var disks = new ArrayList<DiskSpec>();

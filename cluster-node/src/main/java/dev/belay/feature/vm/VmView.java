@@ -43,22 +43,18 @@ import java.util.Optional;
 
 /**
  * A VM as the API shows it. The JSON always contains every field, with null for absent values.
- *
  * @param primary the server that currently runs the VM; empty if there is none or it is unknown
  * @param secondary the server that holds or is receiving the VM's standby copy
- * @param migrationTarget the target of a requested migration
  * @param progress the progress of the sync to the secondary
+ * @param transfer the progress of a running or queued disk transfer
  * @param queuePosition the VM's position in its server's start queue, while the VM waits there
- * @param lockstep the overhead of running in lockstep on two servers; empty if not queried or
- *     unknown
+ * @param lockstep the overhead of lockstep; empty if not queried or unknown
  * @param epoch the number of the VM's latest instance
  * @param problem the VM's current problem, or the reason why it stopped
- * @param current true if the state comes directly from the VM's entity (the actor that owns it),
- *     and false if it may be stale. In a list of VMs, the value is false if the VM's server is not
- *     responding, and empty otherwise.
+ * @param current whether the state is up to date: true if it comes directly from the VM's entity
+ * (the actor that owns the state), false if it may be stale, and empty if this was not checked
  * @param failovers the total number of failovers, excluding planned migrations
  * @param failures the number of consecutive failures
- * @param spec the specification, whose fields are inlined in the JSON
  * @param warnings any warnings about the client's request
  */
 @RecordBuilder
@@ -95,7 +91,8 @@ public record VmView(
     public record Progress(SyncStage stage, int percent, Optional<Long> secondsLeft) {}
 
     /**
-     * Returns a view that is marked as current. The state must come directly from the VM's entity.
+     * Returns a view that is marked as up to date. The caller must pass a state that comes directly
+     * from the VM's entity.
      */
     static VmView of(VmName name, VmState state, ClusterView cluster) {
         return switch (state) {
@@ -104,7 +101,10 @@ public record VmView(
         };
     }
 
-    /** Returns the view of a VM for use in a list. */
+    /**
+     * Returns the view of a VM for use in a list. The view is marked as stale if the VM's server is
+     * not responding.
+     */
     static VmView of(Present state, ClusterView cluster) {
         return of(
                 state,
@@ -169,7 +169,6 @@ public record VmView(
                                 + activeTransfer.map(TransferProgress::messageSuffix).orElse(""));
     }
 
-    /** Adds a note that the guest clock is behind and that the guest agent is not correcting it. */
     VmView withClockLag(Duration lag) {
         return withExplanation(
                 explanation

@@ -23,8 +23,8 @@ import java.util.zip.ZipException;
 import org.apache.commons.io.input.BoundedInputStream;
 
 /**
- * Copies the disks of an imported VM or group of VMs. Free space is monitored and checksums are
- * verified concurrently.
+ * Copies the disks of an imported VM or group of VMs. While the copy runs, other threads monitor
+ * the free space and verify the export's checksums.
  */
 final class DiskCopier {
     /** Progress stays below 100%, because the VM still has to be created after the copy. */
@@ -77,6 +77,10 @@ final class DiskCopier {
         }
     }
 
+    /**
+     * A {@code Packed} source counts twice toward the total, because it is first unpacked and then
+     * copied. All {@code XvaChunks} sources are extracted together from their archive.
+     */
     private void copyAll() throws IOException {
         var xvaTargets = new HashMap<String, XvaDiskExtractor.Target>();
         var copiers = new HashMap<Path, ImageChainCopier>();

@@ -15,8 +15,8 @@ sealed interface DiskSource {
     record Image(ImageChain chain) implements DiskSource {}
 
     /**
-     * A file that must be unpacked before QEMU can read it, because it is gzipped, split into parts
-     * or stored as a sparse tar entry.
+     * A file that must be unpacked before QEMU can read it, because it is gzipped, split into
+     * chunks or stored as a sparse tar entry.
      */
     record Packed(List<FileSlice> chunks, boolean gzip, Optional<String> format)
             implements DiskSource {
@@ -40,7 +40,10 @@ sealed interface DiskSource {
      */
     record Missing(ImportException error) implements DiskSource {}
 
-    /** Returns all files that hold the disk's data, starting with the main file. */
+    /**
+     * Returns the files that hold the disk's data, starting with the main file. The list is empty
+     * for a disk in an XVA.
+     */
     default List<FileSlice> files() {
         return switch (this) {
             case Image(var chain) ->

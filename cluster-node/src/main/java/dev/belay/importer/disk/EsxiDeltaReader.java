@@ -22,7 +22,8 @@ final class EsxiDeltaReader {
     private static final long SE_SPARSE_MAGIC = 0xcafebabeL;
     private static final long MAX_SECTORS = 1L << 38;
 
-    // Sentinel values for the file offset of a table or grain.
+    // Sentinel file offsets: the table or grain is unchanged from the parent disk, or contains only
+    // zeros.
     private static final long IN_PARENT = -1;
     private static final long ZEROS = -2;
 
@@ -37,7 +38,6 @@ final class EsxiDeltaReader {
     private final long grainsStart;
     private final long tableCount;
 
-    /** Reads and validates the header. */
     EsxiDeltaReader(FileChannel file, String displayName) throws IOException {
         this.file = file;
         this.displayName = displayName;
@@ -144,7 +144,8 @@ final class EsxiDeltaReader {
             // a zeroed grain.
             return entry == 1 ? ZEROS : sectorsToBytes(entry);
         }
-        // The top 4 bits are the state. The grain's number follows, with its low 12 bits first.
+        // The top 4 bits are the state: 1 is unmapped, 2 is zeroed and 3 is allocated. The grain's
+        // number follows, with its low 12 bits first.
         long state = entry >>> 60;
         long grainNumber = ((entry & 0xffff_ffff_ffffL) << 12) | ((entry >>> 48) & 0xfff);
         if (state == 1 || state == 2) {

@@ -18,9 +18,8 @@ record FileChecksum(FileSlice file, ExpectedDigest expected) {
                     "(?i)SHA(?:2?-)?(1|256|512) ?\\((.{1,1024})\\) ?= ?(\\p{XDigit}{40,128})");
 
     /**
-     * A digest from the manifest.
-     *
-     * @param shaVariant the SHA variant: 1, 256 or 512
+     * A checksum from the manifest.
+     * @param shaVariant 1, 256 or 512
      */
     record ExpectedDigest(String shaVariant, String hex) {}
 

@@ -37,7 +37,7 @@ record FileSlice(
     static FileSlice of(Path file) throws IOException {
         var attributes = Files.readAttributes(file, BasicFileAttributes.class);
         boolean isBlockDevice = ((int) Files.getAttribute(file, "unix:mode") & 0xf000) == 0x6000;
-        // Opening a FIFO would hang.
+        // Reject all other file types, because opening a FIFO would hang.
         if (!attributes.isRegularFile() && !isBlockDevice) {
             throw new ImportException(
                     "%s is not a file or block device.".formatted(toDisplayText(file)),
@@ -82,6 +82,7 @@ record FileSlice(
         return new FileSlice(name, source, start, bytes, true, List.of());
     }
 
+    /** Expands a sparse tar member into parts that alternate between holes and data. */
     private List<FileSlice> dataAndHoles() {
         var zeros = Path.of("/dev/zero");
         var parts = new ArrayList<FileSlice>();

@@ -86,11 +86,10 @@ record ImageChain(List<Layer> layers) {
 
     /**
      * Opens an image and resolves its parents.
-     *
-     * @param format if empty, the format is probed from the content. The image must then be
-     *     self-contained, because it could be a raw disk with a header forged by the guest.
+     * @param format the image format, or empty to probe it from the content. A probed image must be
+     * self-contained, because it could be a raw disk with a header forged by the guest.
      * @param directory the directory that may contain parents and extents; if empty, the image must
-     *     be self-contained
+     * be self-contained
      */
     static ImageChain of(
             QemuSettings settings,
@@ -265,8 +264,8 @@ record ImageChain(List<Layer> layers) {
                     "%s is a differencing VHD, which cannot be imported.".formatted(file.name()),
                     "Delete the VM's checkpoints in Hyper-V, and export it again.");
         }
-        // Time out only on a stall, because this can be slow: QEMU reads all tables of the image,
-        // and a split VMDK can have thousands of files.
+        // Time out only if QEMU stops making progress. The command can take long, because QEMU
+        // reads all tables of the image and a split VMDK can have thousands of files.
         var info = new CompletableFuture<JsonNode>();
         var result =
                 QemuImgCommand.of(

@@ -39,8 +39,9 @@ final class ImageChainCopier {
     }
 
     /**
-     * Creates a copier and measures the data to copy. Truncated files are rejected, because QEMU
-     * would silently read the missing data as zeros.
+     * Creates a copier and measures the data to copy. A truncated base layer is rejected, because
+     * QEMU would silently read the missing data as zeros. A shortfall within {@link
+     * BlockMap#truncationTolerance} causes only a warning.
      */
     static ImageChainCopier prepare(
             QemuSettings settings,
@@ -90,6 +91,7 @@ final class ImageChainCopier {
         return layers.stream().mapToLong(Layer::fileBytes).sum();
     }
 
+    /** Returns a {@code json:} pseudo-filename that describes the base layers to QEMU. */
     private String qemuFilename() {
         JsonNode backing = NullNode.getInstance();
         for (var layer : baseLayers.reversed()) {

@@ -42,7 +42,10 @@ public final class ImportMonitor {
         failure.complete(reason);
     }
 
-    /** Throws if the import has been aborted. Each call also resets the stall timeout. */
+    /**
+     * Throws if the import has been aborted. Each call also counts as progress, so it resets the
+     * stall timeout.
+     */
     public void checkNotAborted() {
         lastProgress = TimeMark.now();
         if (failure.isDone()) {
@@ -51,8 +54,9 @@ public final class ImportMonitor {
     }
 
     /**
-     * Aborts the import unless there is space for this many more bytes. This is also called with 0
-     * during the copy, because the final size of a compressed disk is unknown.
+     * Aborts the import unless there is space for this many more bytes. Passing 0 checks only the
+     * reserve. That check is repeated during the copy, because the final size of a compressed disk
+     * is unknown.
      */
     void abortUnlessSpaceFor(long bytes) {
         long freeBytes = freeSpace.applyAsLong(directory);
@@ -78,8 +82,8 @@ public final class ImportMonitor {
 
     /**
      * Runs the tasks and waits until they finish or the import is aborted. Each task gets its own
-     * thread, because a read from an unresponsive network share may never return, and a stuck
-     * caller would hold up other queued jobs.
+     * thread, because a read from an unresponsive network share may never return. On the caller's
+     * thread, such a read would hold up other queued jobs.
      */
     void supervise(Duration stallTimeout, Task... tasks) {
         checkNotAborted();
@@ -119,7 +123,7 @@ public final class ImportMonitor {
         } catch (RuntimeException e) {
             failure.complete(e);
         } catch (Error e) {
-            // Otherwise a partial copy would count as complete.
+            // Record the failure, or a partial copy would count as complete.
             failure.complete(new IllegalStateException(e));
             throw e;
         }

@@ -26,7 +26,7 @@ import java.util.stream.Stream;
 
 /**
  * The VMs to import from another hypervisor's export, and the data source of each disk. Creating a
- * plan reads only metadata. Any method that accesses files blocks.
+ * plan reads only metadata. Methods that access files are blocking.
  */
 public final class ImportPlan {
     private static final long MIB = 1 << 20;
@@ -59,6 +59,11 @@ public final class ImportPlan {
         this.vms = vms;
     }
 
+    /**
+     * Plans the import of the export at {@code path}.
+     * @param diskOverrides the files given with {@code --disk}, by disk ID. If there is only one
+     * disk, the ID may be empty.
+     */
     static ImportPlan of(
             QemuSettings settings,
             Path path,

@@ -43,8 +43,8 @@ final class ImportedDiskValidator {
 
     /**
      * Registers a disk's files, and throws if another disk already uses one of them. Such a clash
-     * occurs when files from different datastores have the same name. A shared parent image only
-     * causes a warning.
+     * can occur when files from different datastores have the same name. If both disks refer to the
+     * file as a parent image, and by the same path, this method only warns.
      */
     void registerUse(ForeignVm.Disk disk, DiskSource source) {
         if (source instanceof DiskSource.Image(var chain)) {
@@ -88,8 +88,8 @@ final class ImportedDiskValidator {
         var sizeMessage =
                 "%s has %d MiB, but the description says %d MiB"
                         .formatted(top.file().name(), top.size() / MIB, declaredSize / MIB);
-        // In these two cases only the size can reveal a problem: a raw disk has no header, and the
-        // file of a Proxmox volume is found by name alone.
+        // The size is the only way to verify a raw disk or a Proxmox volume. A raw disk has no
+        // header, and a Proxmox volume's file is found by name alone.
         if ((isRaw || disk.location() instanceof ForeignVm.ProxmoxVolume)
                 && top.size() + MIB < declaredSize) {
             throw new ImportException(
@@ -102,8 +102,8 @@ final class ImportedDiskValidator {
     }
 
     /**
-     * Reports a supposedly raw disk that starts with the header of another format. The header is
-     * not trusted to select the format, because the guest may have written it.
+     * Reports a supposedly raw disk that starts with the header of another format. Belay does not
+     * switch to that format, because the guest may have written the header.
      */
     private void checkForImageHeader(ForeignVm.Disk disk, FileSlice file) throws IOException {
         var content = ImageContent.of(file.readFirstBytes(ImageContent.HEAD_BYTES), file.name());
@@ -176,8 +176,8 @@ final class ImportedDiskValidator {
     }
 
     /**
-     * Most image formats do not record the sector size. It is inferred from the offset of the GPT
-     * header, which is always in the second sector.
+     * Infers the sector size from the offset of the GPT header, which is always in the second
+     * sector. Most image formats do not record the sector size.
      */
     void warnIfPartitionedFor4kSectors(ForeignVm.Disk disk, Path rawFile) throws IOException {
         var head = new String(FileSlice.of(rawFile).readFirstBytes(8192), ISO_8859_1);

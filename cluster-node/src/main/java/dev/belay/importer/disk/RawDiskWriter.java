@@ -35,8 +35,8 @@ final class RawDiskWriter implements AutoCloseable {
     }
 
     /**
-     * Writes the data. A block of zeros is skipped unless it replaces existing data. The caller
-     * must not write the same range twice.
+     * Writes the data, and periodically checks the free space. A block of zeros is skipped unless
+     * it replaces existing data. The caller must not write the same range twice.
      */
     void write(long offset, byte[] data, int length) throws IOException {
         monitor.checkNotAborted();

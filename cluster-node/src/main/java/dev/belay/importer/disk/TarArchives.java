@@ -65,7 +65,7 @@ final class TarArchives {
                     throw new IOException("it has a sparse file in PAX format");
                 }
                 if (isRegularFile(entry)) {
-                    // As in tar, a member that was appended later replaces the earlier one.
+                    // As in tar, a later entry replaces an earlier entry of the same name.
                     filesByName.put(
                             normalizeName(entry.getName()),
                             new FileSlice(
@@ -170,7 +170,10 @@ final class TarArchives {
             };
         }
 
-        /** Returns the next file. The content of the previous file must have been read. */
+        /**
+         * Returns the next file's entry, or empty at the end of the archive. The caller must have
+         * read the content of the previous file.
+         */
         Optional<TarArchiveEntry> nextFile() {
             remainingReadBudget = MAX_HEADER_BYTES;
             try {

@@ -57,7 +57,7 @@ final class VhdxReader {
 
     private record Range(long offset, long length) {}
 
-    /** Receives the changes, in pieces of at most 1 MiB. */
+    /** Receives the changed data of a differencing disk, in pieces of at most 1 MiB. */
     interface Sink {
         void write(long offset, byte[] data, int length) throws IOException;
     }
@@ -108,8 +108,8 @@ final class VhdxReader {
     }
 
     /**
-     * The file has two headers, which are written alternately. The current header is the valid one
-     * with the higher sequence number.
+     * Returns the valid header with the higher sequence number. The file has two headers, which are
+     * written alternately.
      */
     private ByteBuffer readCurrentHeader() {
         return Stream.of(64 * KIB, 128 * KIB)
@@ -199,10 +199,10 @@ final class VhdxReader {
                                 .equalsIgnoreCase(parentLocator.get(key)));
     }
 
-    /** Passes each changed range of a differencing disk to the sink. */
     void copyChanges(Sink sink, DoubleConsumer progress) throws IOException {
         int sectorsPerBlock = blockSize / sectorSize;
-        // The table has one bitmap entry after each group of blocks.
+        // After each group of block entries, the block table has one entry for that group's sector
+        // bitmap.
         int blocksPerGroup = SECTORS_PER_BITMAP / sectorsPerBlock;
         var buffer = new byte[RawDiskWriter.CHUNK_BYTES];
         for (long block = 0; block * blockSize < diskSize; block++) {
@@ -249,13 +249,17 @@ final class VhdxReader {
                     }
                 }
                 default -> {
-                    // The parent has this block.
+                    // The block is unchanged, so there is nothing to copy.
                 }
             }
             progress.accept((double) (offset + length) / diskSize);
         }
     }
 
+    /**
+     * Reads an entry. Its lowest three bits are the block's state, and its upper bits are the
+     * block's MiB-aligned file offset.
+     */
     private long readBlockTableEntry(long index) {
         if (index * Long.BYTES >= blockTable.length()) {
             throw damagedFileError("its block table is too short");
@@ -302,7 +306,7 @@ final class VhdxReader {
         return Integer.toUnsignedLong(bytes.getInt(position));
     }
 
-    /** The first three fields of a GUID are little-endian. */
+    /** Reads a GUID, whose first three fields are stored little-endian. */
     private static String readGuid(ByteBuffer bytes, int position) {
         long high =
                 unsignedInt(bytes, position) << 32

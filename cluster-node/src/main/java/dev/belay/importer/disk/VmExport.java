@@ -25,8 +25,8 @@ import java.util.stream.Collectors;
 import java.util.stream.StreamSupport;
 
 /**
- * A VM exported from another hypervisor: a description file and disk files. They are in a
- * directory, or in an OVA or XVA (XenServer) archive.
+ * A VM exported from another hypervisor: a description file and disk files. All these files are in
+ * a directory, or in an OVA or XVA (XenServer) archive.
  */
 final class VmExport {
     private static final String HYPER_V_CONFIG_DIRECTORY = "Virtual Machines";
@@ -40,6 +40,7 @@ final class VmExport {
     private static final List<String> DESCRIPTION_GLOBS =
             List.of("*.{vmcx,VMCX}", "*.{ovf,vmx,ova,xva}", "*.{xml,XML,conf}");
 
+    /** The description file, or the archive that contains the description. */
     private final Path file;
     private final SourceDirectory directory;
 
@@ -187,8 +188,9 @@ final class VmExport {
     }
 
     /**
-     * Returns the referenced file, or its numbered chunks if the file was split. The list is empty
-     * if nothing is found.
+     * Returns the numbered chunks of the referenced file, or the file itself if it was not split.
+     * The list is empty if nothing is found. Only the first chunk may start with the VMDK signature
+     * "KDMV". Any other chunk with that signature is a separate disk, and is rejected.
      */
     List<FileSlice> findChunks(String reference) throws IOException {
         var wholeFile = find(reference);
@@ -251,7 +253,9 @@ final class VmExport {
         return match.isPresent() ? Optional.of(FileSlice.of(match.get())) : Optional.empty();
     }
 
-    /** Looks up the checksums of the description and of the given files in the OVF manifests. */
+    /**
+     * Returns the checksums that the OVF manifests list for the description and the given files.
+     */
     List<FileChecksum> checksums(Collection<FileSlice> files) throws IOException {
         if (!isOvf(descriptionName)) {
             return List.of();

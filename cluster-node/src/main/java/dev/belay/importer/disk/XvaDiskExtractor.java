@@ -19,9 +19,10 @@ import org.apache.commons.codec.digest.DigestUtils;
  * disk offset.
  */
 final class XvaDiskExtractor {
-    /** XenServer writes chunks of 1 MiB. */
+    /** A generous limit, since XenServer writes chunks of 1 MiB. */
     private static final int MAX_CHUNK_BYTES = 16 << 20;
 
+    /** Captures the disk's directory, the chunk number and, for a checksum file, its suffix. */
     private static final Pattern CHUNK_NAME =
             Pattern.compile("(.+)/(\\d{1,9})(\\.checksum|\\.xxhash)?");
 
@@ -75,8 +76,8 @@ final class XvaDiskExtractor {
                         tar.readContent(entry.get(), MAX_CHUNK_BYTES));
                 progress.accept(tar.fractionRead());
             }
-            // The last chunk is exported even if it is all zeros, so a disk that ends early is
-            // truncated.
+            // A disk's final chunk is exported even if it is all zeros, so a disk that ends early
+            // indicates a truncated archive.
             extractor.disks.forEach((directory, disk) -> {
                 if (disk.offset < disk.size) {
                     throw TarArchives.damagedArchiveError(

@@ -82,9 +82,8 @@ public final class Backup {
 
     /**
      * Starts a backup, and returns once the state of the disks has been captured. Call this on a
-     * platform thread, because unresponsive backup storage can block it indefinitely.
-     *
-     * @param onEarlyFailure runs if this method fails before {@code locator} has returned a source
+     * platform thread, because unresponsive backup storage can block the thread indefinitely.
+     * @param onEarlyFailure runs if this method fails before the source has been located
      */
     public static Backup start(
             QemuSettings settings,
@@ -127,8 +126,8 @@ public final class Backup {
     }
 
     /**
-     * Returns whether this backup may still prune older backups. Pruning happens after the VM's
-     * disks have been released.
+     * Returns whether this backup is still copying disks or pruning earlier backups. It can be
+     * pruning even after the VM's disks have been released.
      */
     public boolean isActive() {
         return !isFinished && (abortReason.isEmpty() || isPruning);
@@ -179,8 +178,8 @@ public final class Backup {
                     abortReason.isEmpty()
                             ? writer.prune(removalGuard)
                             : new BackupSeries.PruneResult(List.of(), List.of());
-            // Set the flag before reporting the result, because the client may send its next
-            // request immediately.
+            // Set the flag before reporting the result. The client may send its next request
+            // immediately, and that request must not find this backup still active.
             isFinished = true;
             reportSuccess(pruneResult);
         } catch (IOException | RuntimeException e) {
@@ -229,7 +228,10 @@ public final class Backup {
         }
     }
 
-    /** Records that the backup is making progress, and throws if it has been aborted. */
+    /**
+     * Throws if the backup has been aborted. Otherwise resets the stall timer, and periodically
+     * touches the backup directory so that it is not removed as abandoned.
+     */
     private void checkAbortAndRecordProgress() {
         if (!abortReason.isEmpty()) {
             throw new HypervisorException(abortReason, false);

@@ -16,8 +16,8 @@ import java.util.TreeMap;
 import java.util.function.LongConsumer;
 
 /**
- * Copies a VM's disks into a backup. An incremental backup depends on a chain of earlier backups,
- * which must be verified. Verification runs in parallel with the copy, so that the VM's disk
+ * Copies a snapshot of a VM's disks into a backup. An incremental backup depends on a chain of
+ * earlier backups, which must be verified. Verifying during the copy shortens the job, so the
  * snapshot can be released sooner. All methods block.
  */
 final class BackupDiskCopier {
@@ -47,6 +47,10 @@ final class BackupDiskCopier {
         this.throwIfCanceled = throwIfCanceled;
     }
 
+    /**
+     * Copies the disks. If the chain turns out to be damaged, this method copies them again as a
+     * full backup.
+     */
     void run(Map<String, RawDisk> sources) throws IOException {
         reporter.reportBytes(0, 0);
         var disks = new ArrayList<Disk>();

@@ -56,9 +56,13 @@ final class BackupImages {
     }
 
     /**
-     * Saves only the blocks that differ from an earlier image. This compares the contents instead
-     * of using QEMU's dirty bitmaps, because those do not survive a failover.
+     * Saves only the blocks that differ from an earlier image. QEMU's dirty bitmaps cannot identify
+     * those blocks, because the bitmaps do not survive a failover.
      *
+     * <p>Instead, this method creates an empty overlay of the disk and rebases the overlay onto the
+     * earlier image. Rebasing compares the disk with that image, and copies the differences into
+     * the overlay. A temporary {@link ChunkOverlayImage} makes the comparison skip chunks that are
+     * empty in both.
      * @param base the path of the earlier image, relative to the new file's directory
      * @return whether anything differs
      */
@@ -89,8 +93,8 @@ final class BackupImages {
                             .withArgs("-b", base.toString(), target.toString())
                             .toTool(),
                     status -> {
-                        // qemu-img rebase reports the compared bytes as a fraction of the whole
-                        // disk, although it compares only part of the disk. Rescale that fraction.
+                        // qemu-img rebase reports progress as a fraction of the whole disk. Convert
+                        // it to a fraction of the bytes to compare.
                         double fractionDone =
                                 Math.min(
                                         1,

@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 
-/** Provides a point-in-time view of a VM's disks for a backup to read. */
+/** Provides a point-in-time view of a VM's mirrored disks for a backup to read. */
 public interface BackupSource {
     /**
      * Captures the point-in-time state of the disks.
@@ -19,14 +19,13 @@ public interface BackupSource {
     void requireUnchanged();
 
     /**
-     * Returns why the backup's copy failed, if this source caused the failure. Must be called
+     * Returns why copying the disks failed, if this source caused the failure. Must be called
      * before {@link #release}.
      */
     default Optional<String> diagnoseCopyFailure() {
         return Optional.empty();
     }
 
-    /** Returns the VM's priority. */
     int vmPriority();
 
     /**

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Checks that the backup directory is usable and still on the same storage as earlier backups.
- * {@link #check} is a blocking call.
+ * Checks that a backup's target directory is usable, and that it is on the storage that earlier
+ * backups were written to. {@link #check} blocks.
  */
 final class BackupTarget {
 
@@ -22,14 +22,13 @@ final class BackupTarget {
 
     /**
      * A mounted file system.
-     *
-     * @param mountPoint the mount point
      * @param fileSystem the type and source; for a bind mount, also the mounted subdirectory
      */
     record Mount(String mountPoint, String fileSystem) {
         /**
-         * Finds the mount that contains a symlink-free path, given the lines of
-         * /proc/self/mountinfo.
+         * Finds the mount that contains a symlink-free path.
+         * @param mountInfo the lines of /proc/self/mountinfo. Field 3 is the mounted subdirectory,
+         * field 4 is the mount point, and the type and source follow a "-".
          */
         static Mount of(Path path, List<String> mountInfo) {
             var bestMatch = new Mount("/", "unknown");
@@ -59,9 +58,12 @@ final class BackupTarget {
 
     /**
      * Returns the target's mount, or throws an exception that states the problem and its remedy.
+     * The checks for a missing or changed mount are skipped if the user has accepted the current
+     * mount.
      */
     static Mount check(Path target, BackupJob job) throws IOException {
-        // Appending "." triggers an automount, which checking the directory itself would not.
+        // Append "." to trigger any automount. Checking the plain directory path would not mount
+        // it.
         if (!target.isAbsolute() || !Files.isDirectory(target.resolve("."))) {
             throw unusableTargetError(
                     "directory %s does not exist. Mount the backup storage or create the directory"

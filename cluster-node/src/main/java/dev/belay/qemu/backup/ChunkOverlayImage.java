@@ -11,17 +11,17 @@ import java.util.BitSet;
 import java.util.Map;
 
 /**
- * Writes a temporary qcow2 image that combines a raw disk with an earlier backup: selected chunks
- * come from the disk, and the rest from the backup. The image holds only metadata and uses the disk
- * as its external data file.
+ * Writes a temporary qcow2 overlay on top of an earlier backup. Selected chunks come from a raw
+ * disk, and the rest come from the backup. The overlay holds only metadata and uses the disk as its
+ * external data file.
  *
- * <p>Its purpose is to speed up {@code qemu-img rebase}, which normally compares the old and new
- * backing files in full, including holes. Here the old backing file is this image, and the new
- * backing file is the earlier backup. Because this image is layered on that backup, rebase compares
- * only the clusters that this image allocates: the selected chunks.
+ * <p>The overlay speeds up {@code qemu-img rebase}, which normally compares the old and new backing
+ * files in full, including holes. When an image is rebased from the overlay onto the earlier
+ * backup, qemu-img compares only the selected chunks.
  *
- * <p>The file consists of the header, the refcount table, the L1 table and the L2 tables. The
- * refcount table can stay empty because QEMU only reads the image. See docs/interop/qcow2 in QEMU.
+ * <p>The overlay file consists of the header, the refcount table, the L1 table and the L2 tables.
+ * The refcount table stays empty: QEMU needs refcounts only for writing, and never writes to the
+ * overlay. See docs/interop/qcow2 in QEMU.
  */
 final class ChunkOverlayImage {
     private static final long CLUSTER_BYTES = 1L << DataMap.CHUNK_BITS;

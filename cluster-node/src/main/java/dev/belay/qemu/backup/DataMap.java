@@ -16,7 +16,10 @@ final class DataMap {
     private long imageSize;
     private long dataBytes;
 
-    /** Adds the next extent that {@code qemu-img map} reports. */
+    /**
+     * Appends the next extent that {@code qemu-img map} reports. The image size grows by the
+     * extent's length.
+     */
     void add(JsonNode extent) {
         long length = extent.path("length").asLong();
         // Extents must be contiguous, because data in a gap would silently be left out of the

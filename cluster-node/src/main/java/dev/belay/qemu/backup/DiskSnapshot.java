@@ -44,8 +44,8 @@ final class DiskSnapshot {
 
     /**
      * If saving an old block takes this long, QEMU invalidates the snapshot and lets the guest's
-     * write proceed. The value tolerates a busy disk, but is below the 30 s I/O timeout of Linux
-     * guests.
+     * write proceed. The timeout is long enough for a busy disk, but shorter than the 30 s I/O
+     * timeout of Linux guests.
      */
     private static final int COPY_BEFORE_WRITE_TIMEOUT_SECONDS = 20;
 

@@ -13,7 +13,7 @@ import java.util.function.Consumer;
 
 /**
  * Reads the disk files of a stopped VM. The files are not locked, so the VM can start at any time.
- * If it does, the backup fails.
+ * The backup fails if the files change before they have been copied.
  */
 public final class OfflineSource implements BackupSource {
     private final Map<String, Path> files;
@@ -23,9 +23,9 @@ public final class OfflineSource implements BackupSource {
     private final AtomicBoolean released = new AtomicBoolean();
 
     /**
-     * Records the files' attributes, to detect later changes.
-     *
-     * @param files the disk files by disk name; no process may have them open
+     * Records the files' attributes, to detect later changes. The caller must ensure that no
+     * process has the files open.
+     * @param files the disk files by disk name
      */
     public OfflineSource(Map<String, Path> files, int vmPriority, Runnable onRelease)
             throws IOException {

@@ -12,8 +12,8 @@ import java.util.Map;
  */
 public record RawDisk(Map<String, Object> options) {
     /**
-     * Returns a disk that is read from a file without locking, since a lock would keep the VM from
-     * starting.
+     * Returns a disk that is read from a file. The file is not locked, because a lock would keep
+     * the VM from starting.
      */
     static RawDisk ofFile(Path file) {
         return ofProtocol(Map.of("driver", "file", "filename", file.toString(), "locking", "off"));

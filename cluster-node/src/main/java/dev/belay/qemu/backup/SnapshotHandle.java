@@ -16,12 +16,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Holds a {@link DiskSnapshot} until it is released, and then ensures its removal. A forgotten
- * snapshot would keep saving overwritten blocks until the disk is full. The snapshot is removed
- * early if free space runs low, because guests take precedence.
+ * Keeps a {@link DiskSnapshot} until {@link #release} is called, and then removes the snapshot. A
+ * forgotten snapshot would keep saving overwritten blocks until the disk is full. The snapshot is
+ * removed early if free space runs low, because the guests need that space more than the backup
+ * does.
  *
- * <p>This class uses platform threads, because a stalled disk would block the virtual thread
- * carriers that all VMs share.
+ * <p>This class uses platform threads. A virtual thread that waits for a stalled disk would block
+ * its carrier thread, and all VMs share the carrier threads.
  */
 final class SnapshotHandle {
     private static final Logger log = LoggerFactory.getLogger(SnapshotHandle.class);

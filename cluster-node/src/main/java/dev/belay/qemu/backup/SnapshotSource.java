@@ -84,10 +84,9 @@ public final class SnapshotSource implements BackupSource {
         if (!replica.isRunning()) {
             throw new HypervisorException(interruptedMessage(), false);
         }
-        // A broken snapshot needs no check, because reading it fails. However, with the fastPath
-        // option QEMU writes directly to the disk file, which changes the snapshot unnoticed. A
-        // mirror is safe only while it has no QEMU, and it gets a QEMU if the guest migrates to
-        // this server.
+        // A fastPath disk can be backed up only from a replica that runs no QEMU. QEMU's writes to
+        // such a disk bypass the storage daemon, and would silently corrupt the snapshot. A mirror
+        // runs no QEMU unless the guest migrates to it.
         var manifest = replica.manifest();
         if (manifest.qemu().isPresent()
                 && manifest.spec().disks().stream()

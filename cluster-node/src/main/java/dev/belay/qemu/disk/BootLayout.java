@@ -79,6 +79,10 @@ public enum BootLayout {
                 : EITHER_OR_UNKNOWN;
     }
 
+    /**
+     * The GPT header stores the partition table's sector at offset 72 and the entry count at offset
+     * 80. Each entry has its attribute flags at offset 48.
+     */
     private static BootLayout ofGpt(ByteBuffer disk, boolean hasBootCode) {
         int tableOffset =
                 Math.clamp(disk.getLong(SECTOR_BYTES + 72), 0, HEAD_BYTES / SECTOR_BYTES)
@@ -112,8 +116,8 @@ public enum BootLayout {
     }
 
     /**
-     * Returns why this firmware cannot boot the disk, or empty if no problem is known. The text
-     * starts with a verb, so the caller must prepend the disk's name.
+     * Returns why the given firmware cannot boot the disk, or empty if no problem is known. The
+     * text starts with a verb, so the caller must prepend the disk's name.
      */
     public Optional<String> mismatchReason(Firmware firmware) {
         boolean isBios = firmware == Firmware.BIOS;

@@ -10,16 +10,16 @@ import java.util.function.Consumer;
  * Limits the number of concurrent bulk jobs on this server. A bulk job reads or writes whole disks.
  *
  * <p>Jobs are ranked by urgency and then by their VM's priority. Jobs of equal rank start in order
- * of arrival. A running job may take hours and is never interrupted, so a higher-ranked job starts
- * alongside it instead of waiting.
+ * of arrival. A running job is never interrupted. Within the limits below, a higher-ranked job
+ * starts alongside the running jobs, because waiting for them could take hours.
  */
 public final class BulkQueue {
     /** A job must wait if this many running jobs have the same or a higher rank. */
     private static final int MAX_PER_RANK = 2;
 
     /**
-     * Limits memory use. Without this cap, every job would start immediately if each had a higher
-     * priority than the last.
+     * Limits the running jobs of one urgency, to bound their memory use. With {@link #MAX_PER_RANK}
+     * alone, any number of jobs could start if each had a higher priority than the last.
      */
     private static final int MAX_PER_URGENCY = 3;
 
@@ -30,8 +30,8 @@ public final class BulkQueue {
     private static final long MIN_QUEUED_BYTES = 1L << 30;
 
     /**
-     * The bypass threshold for background jobs. It is higher, so that importing an installer ISO or
-     * a cloud image does not wait for hours behind backups.
+     * Background jobs have a higher bypass threshold, so that importing an installer ISO or a cloud
+     * image does not wait for hours behind backups.
      */
     private static final long MIN_QUEUED_BACKGROUND_BYTES = 8L << 30;
 
@@ -43,7 +43,7 @@ public final class BulkQueue {
 
     /** The urgency of a job, from highest to lowest. */
     public enum Urgency {
-        /** Most urgent, because the source server may be waiting to shut down. */
+        /** Most urgent, because the source server's shutdown may be waiting for the migration. */
         MIGRATION,
         /** A VM cannot start until the job is done. */
         START,
@@ -126,7 +126,7 @@ public final class BulkQueue {
     }
 
     @SuppressWarnings(
-            "WaitNotInLoop") // The loop is in enter(), whose callback must run without the lock.
+            "WaitNotInLoop") // The loop is in acquire(), whose callback must run without the lock.
     private synchronized boolean awaitStart(Slot slot) {
         try {
             if (!running.contains(slot)) {

@@ -7,7 +7,7 @@ import net.jpountz.xxhash.XXHashFactory;
 
 /**
  * The keyed hash of one disk chunk, used to compare disk copies between servers. An even key
- * selects XXH64. An odd key selects MD5, the only algorithm that Belay 0.2.0 supports.
+ * selects XXH64, and an odd key selects MD5. Peers that run Belay 0.2.0 support only MD5.
  */
 interface ChunkHash {
     /** Hashes the next part of the chunk. Both servers must split a chunk into the same parts. */

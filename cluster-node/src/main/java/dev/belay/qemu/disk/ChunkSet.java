@@ -7,7 +7,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A set of disk chunks. It takes at most 32 KiB of memory, no matter how scattered the chunks are.
+ * A set of a disk's chunks, the equally sized pieces for which checksums are computed. It takes at
+ * most 32 KiB of memory, no matter how scattered the chunks are.
  */
 public final class ChunkSet {
     private final long diskSize;

@@ -26,7 +26,7 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * The hashes of all chunks of a raw disk. By exchanging only these hashes, two servers can find out
- * which chunks of their copies differ. The hashes can be as large as 4 MiB, so they are kept off
+ * which chunks of their copies differ. Together, the hashes take up to 4 MiB, so they are kept off
  * the heap.
  */
 public final class DiskChecksums implements AutoCloseable {
@@ -39,8 +39,8 @@ public final class DiskChecksums implements AutoCloseable {
     private static final int ALIGNMENT = 4096;
 
     /**
-     * Several threads keep the disk busy, because some read while others hash. MD5 is CPU-bound, so
-     * it uses only one of the threads.
+     * Several threads keep the disk busy, because some read while others hash. If the algorithm is
+     * MD5, which is CPU-intensive, each disk gets only one thread.
      */
     private static final int READER_THREADS = 4;
 
@@ -50,8 +50,9 @@ public final class DiskChecksums implements AutoCloseable {
                     READER_THREADS, Thread.ofPlatform().daemon().name("checksum-", 0).factory());
 
     /**
-     * Incremented on every read, to show that hashing has not stalled. Completed chunks are too
-     * coarse for that: a chunk may be large, or may be queued behind other disks' chunks.
+     * Incremented on every read, to show that hashing has not stalled. A count of completed chunks
+     * could stay unchanged for a long time, because a chunk may be large or queued behind other
+     * disks' chunks.
      */
     private static final AtomicLong ACTIVITY_COUNT = new AtomicLong();
 
@@ -68,14 +69,12 @@ public final class DiskChecksums implements AutoCloseable {
         void onProgress(long doneBytes, long totalBytes) throws IOException;
     }
 
-    /** A byte range of a disk. */
     public record Range(long from, long length) {
         public long end() {
             return from + length;
         }
     }
 
-    /** Reads part of another server's hashes. */
     public interface PeerHashReader {
         byte[] read(int offset, int length) throws IOException;
     }
@@ -94,7 +93,6 @@ public final class DiskChecksums implements AutoCloseable {
         return ACTIVITY_COUNT.get();
     }
 
-    /** Returns whether the file consists only of holes. */
     public static boolean hasOnlyHoles(Path path) throws IOException {
         return SparseFile.dataChunks(path, Math.max(1, Files.size(path))).isEmpty();
     }
@@ -115,17 +113,15 @@ public final class DiskChecksums implements AutoCloseable {
         return (diskSize + chunkSize - 1) / chunkSize;
     }
 
-    /** Returns the combined length of all hashes of a disk of this size. */
     public static int totalHashBytes(long diskSize) {
         return (int) chunkCount(diskSize, chunkSize(diskSize)) * HASH_BYTES;
     }
 
     /**
-     * Hashes the file, using the same cache mode as the QEMU storage daemon. The daemon may write
-     * to a chunk meanwhile, in which case that chunk's hash is meaningless.
-     *
-     * @param key the hash key; both servers must use the same key, and must not reuse it for other
-     *     copies. See {@link ChunkHash}.
+     * Hashes the file, using the same cache mode as the QEMU storage daemon. If the daemon writes
+     * to a chunk meanwhile, that chunk's hash is meaningless.
+     * @param key the hash key, which also selects the algorithm (XXH64 or MD5). Both servers must
+     * use the same key, and must not reuse it for other copies. See {@link ChunkHash}.
      */
     public static DiskChecksums of(Path path, long key, ProgressListener listener)
             throws IOException {

@@ -19,7 +19,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates and enlarges the local copies of a VM's mirrored disks. A new copy is either empty or
- * initialized from its image. All methods block.
+ * initialized from its image. A marker file lists the unused copies, meaning those that no guest
+ * can have written to yet. All methods block.
  */
 final class DiskCopyCreator {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyCreator.class);
@@ -46,7 +47,8 @@ final class DiskCopyCreator {
     /** Creates all disks of a VM that has never run. */
     void createForFirstStart(VmName vm, Epoch epoch, List<DiskSpec> disks) throws IOException {
         markers.recordFirstEpoch(vm, epoch);
-        // An earlier start attempt may have created different disks.
+        // Delete any unused disks from an earlier start attempt, which may have had a different
+        // list of disks.
         for (var staleDisk :
                 markers.readMarker(vm)
                         .filter(marker -> marker.kind() == Marker.Kind.UNUSED)
@@ -65,8 +67,8 @@ final class DiskCopyCreator {
 
     /**
      * Creates the disks that were added to an existing VM. An existing file is replaced only if it
-     * is marked as unused. Otherwise the guest may have written to it during a run that was too
-     * brief for the cluster to record.
+     * is marked as unused. An unmarked file may hold guest data from a run that was too brief for
+     * the cluster to record.
      */
     void createAddedDisks(VmName vm, List<DiskSpec> disks) throws IOException {
         var unusedDiskNames = markers.unusedDisks(vm);

@@ -30,13 +30,18 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Manages this server's copies of mirrored disks. The copies are kept across reboots, and also
- * while the VM runs elsewhere. The cluster log records which servers have up-to-date copies. An
- * epoch is the number of one instance of a VM.
+ * while the VM runs elsewhere. The cluster log records which servers have up-to-date copies.
+ *
+ * <p>Each instance of a VM has a number, its epoch. The resync base is the epoch whose data the
+ * copies hold. If the primary has tracked the changes since then, a sync needs to transfer only
+ * those changes.
  *
  * <p>A marker file records that a copy is incomplete (safety.md 18). {@code FILLING} means that a
  * sync into the copy has not finished. {@code OVERLAID} means that the latest writes are still in
- * separate overlay files, left from when this server was the VM's lockstep secondary. All methods
- * block.
+ * overlay files, which a lockstep secondary created. A marker can also record that no guest has
+ * used the copies yet.
+ *
+ * <p>All methods block.
  */
 public final class DiskCopyFiles {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyFiles.class);
@@ -49,8 +54,8 @@ public final class DiskCopyFiles {
     private final FormerVmDisks formerVmDisks;
 
     /**
-     * Serializes marker updates. Each VM has its own lock, so that one hung disk does not block
-     * other VMs.
+     * Guards only the marker updates that can come from several threads at once. Each VM has its
+     * own lock, so that one hung disk does not block other VMs.
      */
     private final Map<VmName, Object> locks = new ConcurrentHashMap<>();
 
@@ -87,7 +92,7 @@ public final class DiskCopyFiles {
 
     /**
      * Returns the specification with the source image removed from each disk that already has a
-     * local copy. Once a guest has run, it needs only the copies, and the images may no longer be
+     * local copy. Once a guest has run, the VM needs only the copies. The images may no longer be
      * available.
      */
     public VmSpec withoutUnneededImages(VmSpec spec) throws IOException {
@@ -162,8 +167,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Adds the current Secure Boot certificates to a new UEFI variable store (the "flash" disk). An
-     * existing or restored store is updated only if the specification requests it.
+     * Adds the current Secure Boot certificates to a new UEFI variable store. An existing or
+     * restored store is updated only if the specification requests it.
      */
     private void enrollCertificates(VmSpec spec, DiskHistory history) throws IOException {
         for (var disk : spec.disks()) {
@@ -191,8 +196,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Preallocates space where possible. A failure is only logged: a sparse file is better than
-     * failing to start or mirror the VM.
+     * Preallocates space where possible. A failure is only logged, because the VM can also start
+     * and be mirrored with sparse files.
      */
     private void preallocate(VmName vm, List<DiskSpec> disks) {
         for (var disk : disks) {
@@ -300,13 +305,12 @@ public final class DiskCopyFiles {
     // --- Receiving a sync ---
 
     /**
-     * Prepares the copies to receive a sync. They are invalid until {@link #markSynced} is called.
-     * Throws if they were already synced for this or a later epoch, because they may then hold the
-     * VM's latest data.
+     * Prepares the copies to receive a sync. The copies are invalid until {@link #markSynced} is
+     * called.
      *
-     * @param withOverlays whether to create new lockstep overlays
-     * @return the base epoch: the copies still hold that epoch's data, so only later changes need
-     *     to be copied. Empty if the copies are new or their age is unknown.
+     * <p>This method throws if the copies were already synced for this or a later epoch. Such
+     * copies might hold the VM's latest data.
+     * @return the resync base, or empty if the copies are new or their base is unknown
      */
     Optional<Epoch> prepareForSync(
             VmSpec spec, Epoch epoch, DiskHistory history, boolean withOverlays)
@@ -360,8 +364,8 @@ public final class DiskCopyFiles {
                 }
                 DiskCopySpace.setLength(copyFile, disk, sizes.get(i));
             }
-            // Flush the existing data. It may be only in the page cache, and the sync will not
-            // rewrite blocks that already match.
+            // Flush the existing data, which may be only in the page cache. The sync skips blocks
+            // that already match, so it would not make them durable.
             DurableFile.force(copyFile, StandardOpenOption.WRITE);
             if (withOverlays) {
                 qemuImg.createOverlay(disk, paths.hiddenOverlay(vm, disk, epoch), copyFile, "raw");
@@ -434,7 +438,6 @@ public final class DiskCopyFiles {
         return locks.computeIfAbsent(vm, _ -> new Object());
     }
 
-    /** Returns whether the sync for this epoch has started but not finished. */
     public boolean isSyncing(VmName vm, Epoch epoch) throws IOException {
         return markers.isMarked(vm, Marker.Kind.FILLING, epoch);
     }
@@ -524,8 +527,8 @@ public final class DiskCopyFiles {
 
     /**
      * Marks all copies as outdated. Call this after the server itself was restored from a backup or
-     * snapshot. Copies that were moved aside are marked too, because another VM may have inherited
-     * them since.
+     * snapshot. Even a deleted VM's copies are marked, because another VM may have inherited those
+     * disks after the backup was taken.
      */
     public void markAllOutdated() throws IOException {
         for (var directory : paths.directories()) {
@@ -546,8 +549,8 @@ public final class DiskCopyFiles {
     }
 
     /**
-     * Moves all copies aside without deleting them, because they belong to a cluster that this
-     * server has left.
+     * Moves the copies aside, because they belong to a previous cluster. Copies that no guest has
+     * used may be deleted instead.
      */
     public void moveAllAside() throws IOException {
         for (var directory : paths.directories()) {
@@ -590,7 +593,7 @@ public final class DiskCopyFiles {
         }
     }
 
-    /** Returns whether the storage completes a test write within the timeout. */
+    /** Returns whether the storage has free space and completes a test write within the timeout. */
     public boolean canWrite(Duration timeout) {
         return DiskStallDetector.canWrite(paths.root(), timeout);
     }

@@ -23,8 +23,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lists and removes this server's copies of mirrored disks, including orphaned copies that no
- * longer belong to a VM. All methods block.
+ * Lists and removes this server's copies of mirrored disks. This includes orphaned copies, whose
+ * directory may have been renamed ("moved aside").
+ *
+ * <p>Successive VMs can have the same name. Their directories are distinguished by the epoch (run
+ * number) in which each directory was first used. All methods block.
  */
 public final class DiskCopyInventory {
     private static final Logger log = LoggerFactory.getLogger(DiskCopyInventory.class);
@@ -90,6 +93,10 @@ public final class DiskCopyInventory {
         return Files.getLastModifiedTime(copyFile).toInstant().truncatedTo(ChronoUnit.SECONDS);
     }
 
+    /**
+     * Returns false if the directory's marker file flags the disk as unfinished. An {@code UNUSED}
+     * marker is ignored: it means only that no guest has used the disk yet.
+     */
     private static boolean isComplete(Optional<Marker> marker, String diskName) {
         return marker.filter(existingMarker -> existingMarker.kind() != Marker.Kind.UNUSED)
                 .filter(existingMarker -> existingMarker.disks().contains(diskName))

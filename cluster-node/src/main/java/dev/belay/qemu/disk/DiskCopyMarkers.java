@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Reads and durably writes the metadata files next to a VM's mirrored disk copies. The files record
- * whether the copies are complete, and the VM's first epoch (instance number) on this server. They
- * also record the base epoch, from which an incremental resync can start.
+ * whether the copies are complete, the VM's first epoch on this server, and the base from which an
+ * incremental resync can start. An epoch is the sequence number of one of the VM's processes.
  */
 final class DiskCopyMarkers {
     private static final List<String> IDENTITY_ATTRIBUTES = List.of("ino", "creationTime", "size");
@@ -35,9 +35,8 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Records that some copies are not ready for use. The marker is written before the copies enter
-     * that state, and removed after they have left it.
-     *
+     * Records that some copies are in one of the special states of {@link Kind}. The marker is
+     * written before the copies enter the state, and removed after they have left it.
      * @param disks the names of the affected disks
      */
     record Marker(Kind kind, Epoch epoch, List<String> disks) {
@@ -84,7 +83,7 @@ final class DiskCopyMarkers {
                 .isPresent();
     }
 
-    /** Creates the VM's directory and records its first epoch, unless one is already recorded. */
+    /** Creates the VM's directory and records the VM's first epoch. An existing record is kept. */
     void recordFirstEpoch(VmName vm, Epoch epoch) throws IOException {
         Files.createDirectories(paths.directory(vm));
         if (!Files.exists(paths.firstEpochFile(vm))) {
@@ -94,8 +93,8 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Erases the recorded epochs and records a new first epoch. Used when a VM inherits disks,
-     * because the previous owner's epochs do not apply to it.
+     * Erases the recorded epochs and records a new first epoch. This is needed when a VM inherits
+     * another VM's disks, because epochs apply only within one VM.
      */
     static void resetFirstEpoch(Path directory, Epoch epoch) throws IOException {
         clearEpochs(directory);
@@ -131,7 +130,10 @@ final class DiskCopyMarkers {
         DurableFile.write(paths.syncedEpochFile(vm), StoredJson.MAPPER.writeValueAsString(epoch));
     }
 
-    /** Newly created disks that the guest has not used yet. The list may omit some such disks. */
+    /**
+     * Lists new disks that are known to be unused by the guest. Disks that are not listed may also
+     * be unused.
+     */
     private record UnusedDisks(List<String> disks) {}
 
     List<String> unusedDisks(VmName vm) throws IOException {
@@ -153,17 +155,15 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * The starting point of an incremental resync. The copies hold all writes that were
-     * acknowledged before replication to this server stopped. The only exceptions are writes that
-     * the primary has tracked and will resend.
-     *
+     * The starting point of an incremental resync. Every write that was acknowledged before
+     * replication stopped is either in the local copies, or tracked by the primary for resending.
      * @param epoch the epoch of the mirror or secondary that received the writes
      * @param bootId this server's boot ID when the record was written; a reboot may lose unflushed
-     *     data
+     * data
      * @param contentFingerprints the files' fingerprints after a final flush; if they still match,
-     *     a reboot lost nothing
+     * a reboot lost nothing
      * @param identityFingerprints the files' inodes, creation times and sizes when the initial sync
-     *     became durable
+     * became durable
      */
     private record ResyncBase(
             Epoch epoch,
@@ -204,8 +204,8 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Flushes the copies, so that {@link #resyncBaseEpoch} stays valid after a reboot. Call this only
-     * when nothing writes to the copies anymore.
+     * Flushes the copies and records their content fingerprints, so that {@link #resyncBaseEpoch}
+     * stays valid after a reboot. Call this only when nothing writes to the copies anymore.
      */
     void recordFinalResyncBase(VmName vm) throws IOException {
         var baseEpoch = resyncBaseEpoch(vm, false);
@@ -249,11 +249,10 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Returns the epoch whose data the copies hold, or empty if they may have changed since. Must
-     * be called before the {@code FILLING} marker is written.
-     *
+     * Returns the epoch whose data the copies hold, or empty if the copies may have changed since
+     * that epoch. Call this before the {@code FILLING} marker is written.
      * @param unflushedWritesTracked whether the primary can resend unflushed writes, which this
-     *     server may have lost in a power failure
+     * server may have lost in a power failure
      */
     Optional<Epoch> resyncBaseEpoch(VmName vm, boolean unflushedWritesTracked) throws IOException {
         if (readMarker(vm).isPresent()) {
@@ -280,8 +279,8 @@ final class DiskCopyMarkers {
     }
 
     /**
-     * Records that this server was restored from a backup or snapshot. Its copies may be complete,
-     * but they are older than the cluster assumes.
+     * Records that this server was restored from a backup or snapshot. The server's disk copies may
+     * be complete, but they are older than the cluster assumes.
      */
     static void markRolledBack(Path directory) throws IOException {
         DurableFile.write(directory.resolve(DiskCopyPaths.ROLLBACK_FILE), "");

@@ -15,9 +15,10 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Defines where this server stores its copies of mirrored disks, with their overlays and metadata.
- * Each VM has one directory. If a new VM reuses the name of an earlier VM, the old directory is
- * renamed ("set aside"). An epoch is the number of one instance of a VM.
+ * Defines where this server stores its copies of mirrored disks (called "legs" in paths), with
+ * their overlays and metadata. Each VM has one directory. If a new VM reuses the name of an earlier
+ * VM, the old directory is renamed ("set aside"). An epoch is the sequence number of one running
+ * instance of a VM.
  */
 public final class DiskCopyPaths {
     static final String FIRST_EPOCH_FILE = "since.json";
@@ -60,10 +61,7 @@ public final class DiskCopyPaths {
         return directory.resolve(disk + COPY_SUFFIX);
     }
 
-    /**
-     * Returns the file that counts how often the primary (the server running the guest) has flushed
-     * these disks.
-     */
+    /** Returns the file that counts how often the primary has flushed these disks. */
     public Path flushCounter(VmName vm) {
         return directory(vm).resolve(FLUSH_COUNTER_FILE);
     }
@@ -96,16 +94,16 @@ public final class DiskCopyPaths {
     }
 
     /**
-     * Returns the file that records why the copies are not ready for use. Ready copies have no such
-     * file.
+     * Returns the marker file, which records why the copies are not ready for use. Ready copies
+     * have no marker.
      */
     Path markerFile(VmName vm) {
         return directory(vm).resolve(MARKER_FILE);
     }
 
     /**
-     * Returns the file that records the VM's first epoch on this server. It is written before any
-     * other file.
+     * Returns the file that records the VM's first epoch on this server. This file is written
+     * before the VM's other files.
      */
     Path firstEpochFile(VmName vm) {
         return directory(vm).resolve(FIRST_EPOCH_FILE);
@@ -113,15 +111,15 @@ public final class DiskCopyPaths {
 
     /**
      * Returns the file that records the epoch of the last completed sync. Unlike the {@link
-     * #markerFile}, it is kept after the sync.
+     * #markerFile}, this file is kept after the sync.
      */
     Path syncedEpochFile(VmName vm) {
         return directory(vm).resolve(SYNCED_EPOCH_FILE);
     }
 
     /**
-     * Returns the file that records the base epoch, which is the epoch whose data the copies hold.
-     * The file is deleted before another instance may write to the copies.
+     * Returns the file that records which epoch's data the copies hold. The file is deleted before
+     * another instance of the VM can write to the copies.
      */
     Path resyncBaseFile(VmName vm) {
         return directory(vm).resolve(RESYNC_BASE_FILE);
@@ -168,7 +166,10 @@ public final class DiskCopyPaths {
         return directory.getFileName().toString().startsWith(vm + PREVIOUS_CLUSTER_INFIX);
     }
 
-    /** Returns the temporary directory used while a VM inherits the disks of another VM. */
+    /**
+     * Returns the temporary directory that is used while {@code vm} inherits the disks of {@code
+     * originVm}.
+     */
     Path stagingDirectory(VmName vm, Epoch epoch, VmName originVm) {
         return root.resolve(vm + SET_ASIDE_INFIX + epoch + ORIGIN_INFIX + originVm);
     }

@@ -16,9 +16,9 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Checks and reserves space for this server's copies of mirrored disks. Unless it is preallocated,
- * a copy is thin: a sparse file that occupies space only for its written data. A disk may therefore
- * be larger than the free space. All methods block.
+ * Checks and reserves space for this server's copies of mirrored disks. A copy is either
+ * preallocated or thin (a sparse file). A thin disk may be larger than the free space. All methods
+ * block.
  */
 public final class DiskCopySpace {
     private static final long KIB = 1024;
@@ -34,7 +34,6 @@ public final class DiskCopySpace {
         qemuImg = new QemuImg(settings);
     }
 
-    /** Whether the file system can hold a disk. */
     public sealed interface CapacityResult {}
 
     public record Sufficient() implements CapacityResult {}
@@ -46,7 +45,8 @@ public final class DiskCopySpace {
 
     /**
      * Checks whether the disk fits. A thin disk's size is compared with the file system's total
-     * capacity, because the free space may change before the disk is created.
+     * capacity. The free space is not used for that comparison, because it may change before the
+     * disk is created.
      */
     public CapacityResult checkCapacity(VmName vm, DiskSpec disk) throws IOException {
         long sizeBytes = qemuImg.sizeBytes(disk);
@@ -195,8 +195,8 @@ public final class DiskCopySpace {
                 return requestedBytes;
             }
             if (!trySetLength(probe, 1)) {
-                // Even one byte fails, so the size is not the problem. {@link DiskSensor} reports
-                // such failures.
+                // Even a one-byte file cannot be created, so the size is not the problem. {@link
+                // DiskSensor} reports such failures.
                 return requestedBytes;
             }
             long maxBytes = 0;

@@ -83,7 +83,6 @@ public final class DiskFiles {
         prepare(spec, epoch, history, CopyMonitor.NONE);
     }
 
-    /** Prepares the disks for a VM start, and reports progress to the monitor. */
     public void prepare(VmSpec spec, Epoch epoch, DiskHistory history, CopyMonitor monitor)
             throws IOException {
         if (!history.hasRun()) {
@@ -132,7 +131,6 @@ public final class DiskFiles {
         return diskIndexes(spec, disk -> disk.kind().isCreatedByBelay() || disk.readOnly());
     }
 
-    /** Returns the indexes of the disks that are copied when the VM migrates. */
     public static List<Integer> indexesCopiedOnMigration(VmSpec spec) {
         return diskIndexes(spec, disk -> disk.kind().isCreatedByBelay());
     }
@@ -158,9 +156,8 @@ public final class DiskFiles {
 
     /**
      * Prepares the files into which a migration source copies the VM's disks.
-     *
-     * @return the epoch whose data the files still hold, if any; see {@link
-     *     DiskCopyFiles#prepareForSync}
+     * @return the epoch of the data that is already in the files, if it can serve as the base of an
+     * incremental sync
      */
     public Optional<Epoch> prepareMigrationTarget(VmSpec spec, Epoch epoch, DiskHistory history)
             throws IOException {
@@ -171,9 +168,7 @@ public final class DiskFiles {
 
     /**
      * Prepares the disk copies and overlays of a lockstep secondary.
-     *
-     * @return the epoch whose data the copies still hold, if any; see {@link
-     *     DiskCopyFiles#prepareForSync}
+     * @return the base epoch, as for {@link #prepareMigrationTarget}
      */
     public Optional<Epoch> prepareSecondary(VmSpec spec, Epoch epoch, DiskHistory history)
             throws IOException {
@@ -223,8 +218,9 @@ public final class DiskFiles {
     }
 
     /**
-     * Returns whether Java's direct I/O accepts blocks of this size. Java requires multiples of the
-     * file system's block size, and ZFS reports its much larger record size as the block size.
+     * Returns whether Java's direct I/O accepts blocks of this size. Java requires a multiple of
+     * the block size that the file system reports. ZFS reports its record size, which is much
+     * larger than a normal block.
      */
     static boolean supportsDirectIoBlockSize(Path file, int blockBytes) {
         try {

@@ -22,26 +22,23 @@ import org.slf4j.LoggerFactory;
 /**
  * Detects a disk that hangs without reporting errors, for example because the disk or its
  * controller is failing. QEMU would wait for such a disk indefinitely, so this class makes its own
- * test writes.
+ * test writes to a probe file.
  */
 public final class DiskStallDetector {
     private static final Logger log = LoggerFactory.getLogger(DiskStallDetector.class);
 
-    /** This is not a valid VM name, so it cannot collide with a VM's directory. */
+    /** The name is not a valid VM name, so the file cannot collide with a VM's directory. */
     static final String PROBE_FILE = ".watch";
 
     private static final int BLOCK_BYTES = 4096;
 
-    /**
-     * A generous threshold that tolerates a busy disk. Use it unless faster detection has a
-     * benefit.
-     */
+    /** A generous threshold that tolerates a busy disk. */
     public static final Threshold DEFAULT_THRESHOLD = new Threshold(Duration.ofSeconds(1), 5);
 
     /**
      * The number of polls for which a test write may stay pending before the disk is considered
-     * stalled. Measuring elapsed time instead would blame the disk whenever the whole server was
-     * paused.
+     * stalled. Polls are counted instead of elapsed time, so that a pause of the whole server does
+     * not look like a disk stall.
      */
     public record Threshold(Duration pollInterval, int missedPollLimit) {
         /** Returns a threshold that is reached in less than the given time. */
@@ -86,8 +83,8 @@ public final class DiskStallDetector {
         } finally {
             isPolling.set(false);
         }
-        // start() does nothing while the flag is set, so a call may have been missed just now.
-        // Repeat it.
+        // Call start() again, because another thread's call was ignored if it came just before the
+        // flag was cleared.
         start();
     }
 
@@ -148,8 +145,9 @@ public final class DiskStallDetector {
     }
 
     /**
-     * Overwrites the probe file in place and bypasses the page cache, so that other pending file
-     * system writes do not affect the result. Blocks for as long as the disk hangs.
+     * Overwrites the probe file in place and, where possible, bypasses the page cache, so that the
+     * test does not wait for other pending file system writes. Blocks for as long as the disk
+     * hangs.
      */
     public static void writeProbe(Path directory) throws IOException {
         var file = directory.resolve(PROBE_FILE);

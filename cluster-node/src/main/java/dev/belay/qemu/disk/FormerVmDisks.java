@@ -18,12 +18,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles the disk copies that deleted VMs have left on this server. The copies are still the
- * user's data. When a new VM with the same name needs their directory, the directory is renamed
- * ("set aside"). It is moved back if a VM inherits the disks.
+ * Handles the disk copies that deleted VMs have left on this server. The copies are the user's data
+ * and must be preserved. When a new VM with the same name needs their directory, the directory is
+ * renamed ("set aside"). It is moved back if a VM inherits the disks.
  *
- * <p>A directory's owner is identified by the first epoch (VM instance number) recorded in it. All
- * methods block.
+ * <p>VMs with the same name are distinguished by their epochs (instance numbers). The first epoch
+ * recorded in a directory identifies the VM that owns it.
+ *
+ * <p>A {@link Marker} file records that copies are incomplete, are unused, or have their latest
+ * writes in overlay files.
+ *
+ * <p>All methods block.
  */
 final class FormerVmDisks {
     private static final Logger log = LoggerFactory.getLogger(FormerVmDisks.class);
@@ -42,7 +47,11 @@ final class FormerVmDisks {
         this.merger = merger;
     }
 
-    /** Ensures that the VM's directory holds only disks that the VM owns or inherits. */
+    /**
+     * Ensures that the VM's directory holds only disks that the VM owns or inherits. A VM can
+     * inherit from a former VM with the same name ({@code inheritedEpochs}) or with a different
+     * name ({@code inheritance}).
+     */
     void claimDirectory(VmName vm, Epoch epoch, DiskHistory history) throws IOException {
         boolean inherits =
                 !history.inheritedEpochs().isEmpty() || history.inheritance().isPresent();
@@ -128,8 +137,8 @@ final class FormerVmDisks {
     }
 
     /**
-     * Sets the directory aside even if its files are unreadable. Such files must not prevent this
-     * server from joining a new cluster.
+     * Sets the directory aside even if its files are unreadable. Otherwise, an unreadable file
+     * would prevent this server from joining a new cluster.
      */
     private void forceSetAside(VmName vm, Path setAsideDirectory) throws IOException {
         try {

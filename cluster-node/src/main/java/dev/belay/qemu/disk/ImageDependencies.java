@@ -72,9 +72,10 @@ public record ImageDependencies(
     }
 
     /**
-     * Throws if the file belongs to Belay itself or to another VM. A compromised storage daemon
-     * could rewrite the image's header and thereby gain access to such a file when the VM next
-     * starts.
+     * Throws if the file is under one of Belay's private paths, which include the mirrored and
+     * ephemeral disks of all VMs. The storage daemon gets access to every file that the image's
+     * header names. A compromised daemon could add a private file to that header, and would gain
+     * access to the file at the VM's next start.
      */
     private static void rejectPrivateFile(QemuSettings settings, DiskSpec disk, Path file)
             throws IOException {

@@ -42,7 +42,7 @@ public record ImportedDisks(Path root) {
         var image = Path.of(disk.path().orElseThrow());
         try {
             // If the file already has a second link, an earlier VM with the same name has used it
-            // as a disk.
+            // as a disk. The new VM must get a copy instead.
             if ((int) Files.getAttribute(image, "unix:nlink") > 1) {
                 return false;
             }

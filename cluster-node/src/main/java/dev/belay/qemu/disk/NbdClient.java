@@ -70,8 +70,9 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
     }
 
     /**
-     * Connects over a Unix socket. Java has no read timeout for such sockets, so the connection is
-     * closed after {@link #TIMEOUT_MILLIS}, even if it is still in use.
+     * Connects over a Unix socket. The connection is closed {@link #TIMEOUT_MILLIS} after it was
+     * opened, even if it is still in use. This limit replaces a read timeout, which Java does not
+     * support for Unix sockets.
      */
     public static NbdClient open(Path path, String export) throws IOException {
         var description = "NBD export %s at %s".formatted(export, path);
@@ -116,7 +117,6 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         }
     }
 
-    /** Thrown when the server does not have the requested export. */
     public static final class UnknownExportException extends IOException {
         private static final long serialVersionUID = 1;
 
@@ -157,7 +157,10 @@ public final class NbdClient implements TpmSlots.Disk, AutoCloseable {
         out.writeInt(length);
     }
 
-    /** Returns the type of the next reply, and skips its data. */
+    /**
+     * Sends the buffered output, and returns the type of the next reply. The reply's data is
+     * skipped.
+     */
     private int readOptionReply() throws IOException {
         out.flush();
         in.skipNBytes(Long.BYTES + Integer.BYTES); // the magic number and the option

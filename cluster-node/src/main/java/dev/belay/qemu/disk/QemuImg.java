@@ -23,8 +23,8 @@ public final class QemuImg {
     public static final long MIB = 1024 * 1024;
 
     /**
-     * Shorter runs of zeros are written as data instead of being left as holes, because each hole
-     * slows down later syncs.
+     * A run of zeros below this size is written as data instead of being left as a hole, because
+     * each hole slows down later syncs.
      */
     private static final long MIN_HOLE_BYTES = MIB;
 
@@ -78,7 +78,6 @@ public final class QemuImg {
         return query(disk, image, "measure", "-O", "qcow2").path("required").asLong();
     }
 
-    /** Throws if the disk's image is truncated. */
     void requireNotTruncated(DiskSpec disk) {
         truncationCheck.requireComplete(disk);
     }
@@ -144,8 +143,8 @@ public final class QemuImg {
     }
 
     /**
-     * Returns the size of the smallest hole to preserve. Filling small holes takes space, so they
-     * are filled only if there is enough free space for the worst case.
+     * Returns the size of the smallest hole to preserve. Small holes are filled with zeros only if
+     * the copy would still fit into the free space in the worst case.
      */
     static long minHoleBytes(long dataBytes, long diskBytes, long freeBytes) {
         long worstCaseBytes = Math.min(diskBytes, dataBytes * (MIN_HOLE_BYTES / QCOW2_CLUSTER_BYTES));
@@ -153,10 +152,9 @@ public final class QemuImg {
     }
 
     /**
-     * Creates an empty overlay. It refers to its backing file by a relative name, so their
-     * directory can be moved.
-     *
-     * @param backingFile a file in the same directory
+     * Creates an empty overlay. The overlay refers to its backing file by a relative name, so the
+     * two files can be moved together.
+     * @param backingFile a file in the overlay's directory
      */
     void createOverlay(DiskSpec disk, Path overlay, Path backingFile, String backingFormat) {
         var create =
@@ -197,7 +195,10 @@ public final class QemuImg {
         run("be merged with overlay " + overlay, diskName, commit.toTool(), overlay.toFile().length());
     }
 
-    /** Runs the command and returns its output. Reports progress unless {@code totalBytes} is 0. */
+    /**
+     * Runs the command and returns its output. Reports progress unless {@code totalBytes} is 0.
+     * @param action completes the error message "Disk 'x' could not ..."
+     */
     private String run(String action, String diskName, Tool tool, long totalBytes) {
         Tool.Result result;
         try {

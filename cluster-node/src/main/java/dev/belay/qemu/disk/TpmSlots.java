@@ -16,18 +16,17 @@ import java.util.zip.CRC32C;
  */
 public final class TpmSlots {
     /**
-     * Large enough, because the TPM reference implementation has less than 200 KiB of nonvolatile
-     * memory.
+     * The TPM reference implementation has less than 200 KiB of nonvolatile memory, so its state
+     * fits in a slot.
      */
     public static final int SLOT_BYTES = 256 * 1024;
 
-    private static final long MAGIC = 0x42454c4159545031L; // BELAYTP1
+    private static final long MAGIC = 0x42454c4159545031L; // "BELAYTP1" in ASCII
     private static final int HEADER_BYTES = Long.BYTES + 2 * Integer.BYTES;
     public static final int MAX_STATE_BYTES = SLOT_BYTES - HEADER_BYTES;
 
     private TpmSlots() {}
 
-    /** The disk that holds the slots. */
     public interface Disk {
         byte[] read(long offset, int length) throws IOException;
 
@@ -50,8 +49,9 @@ public final class TpmSlots {
     }
 
     /**
-     * Returns the saved state, or empty if no save was ever completed.
-     *
+     * Returns the saved state, or empty if no save was ever completed. An all-zero second slot
+     * shows that no save was completed, because the first save on a new disk ends by writing that
+     * slot.
      * @param content the first bytes of the disk, which contain the slots
      * @throws IOException if a state was saved, but no slot is intact
      */

@@ -41,7 +41,7 @@ final class UefiVariables {
     private static final int STORE_HEADER_BYTES = 28;
     private static final int SIGNATURE_LIST_HEADER_BYTES = 28;
 
-    // The header of a variable.
+    // The following constants describe a variable's header.
     private static final int VARIABLE_HEADER_BYTES = 60;
     private static final short START_MAGIC = 0x55AA;
     private static final int STATE_OFFSET = 2;
@@ -55,8 +55,8 @@ final class UefiVariables {
     private UefiVariables() {}
 
     /**
-     * Adds any missing certificates by replacing the file atomically. No process may have the file
-     * open.
+     * Adds any missing certificates by replacing the file atomically. The caller must ensure that
+     * no process has the file open.
      */
     static void enrollCertificates(Path file) throws IOException {
         try {
@@ -75,9 +75,8 @@ final class UefiVariables {
     }
 
     /**
-     * Returns the store with the missing certificates added. A store that changes is also compacted
-     * by dropping its deleted variables.
-     *
+     * Returns the store with the missing certificates added. If any are added, variables that are
+     * marked as deleted are also dropped.
      * @throws IllegalArgumentException if the store is malformed or full
      */
     static byte[] addCertificates(byte[] flashImage) throws IOException {
@@ -127,6 +126,10 @@ final class UefiVariables {
         return variables;
     }
 
+    /**
+     * Appends the missing certificates if the variable is the signature database (db) or the list
+     * of key exchange keys (KEK).
+     */
     private static byte[] withCertificates(byte[] variable) throws IOException {
         var out = new ByteArrayOutputStream();
         out.write(variable);

@@ -30,7 +30,7 @@ public final class BufferedConsoleChannel implements DataChannel {
                 append(bytes);
             }
         } catch (IOException e) {
-            // The guest has exited. The reader sees the end of the stream.
+            // The guest has exited. The client sees the end of the stream.
         } finally {
             markEndOfStream();
         }

@@ -8,16 +8,18 @@ import java.util.concurrent.TimeUnit;
  * Resumes a guest after an I/O error that was only a side effect of a bad sector.
  *
  * <p>When a read hits a bad sector, the storage daemon disconnects QEMU. All other pending requests
- * then fail too, and QEMU pauses the guest. Errors that occur around the time of a failed read are
- * therefore retried. Any other error is reported as a disk failure.
+ * then fail too, and QEMU pauses the guest. Resuming the guest retries those requests.
+ *
+ * <p>This class resumes the guest only if the pause coincides with a failed read. Any other error
+ * is reported as a disk failure.
  */
 public final class DiskErrorRetrier {
     /** QEMU reports errors out of order, so the read error may arrive just after the pause. */
     private static final Duration DECISION_DELAY = Duration.ofMillis(100);
 
     /**
-     * How long after a read error other errors are attributed to it. For a mirrored disk, QEMU may
-     * take a second to report which copy failed.
+     * Errors that follow a read error within this time are attributed to it. For a mirrored disk,
+     * QEMU may take a second to report which copy failed.
      */
     private static final Duration READ_ERROR_WINDOW = Duration.ofSeconds(2);
 
@@ -28,16 +30,13 @@ public final class DiskErrorRetrier {
 
     private final Runnable resumeGuest;
 
-    /** Guarded by this. */
+    /** This field and the fields below are guarded by {@code this}. */
     private long lastReadErrorNanos = System.nanoTime() - READ_ERROR_WINDOW.toNanos();
 
-    /** Guarded by this. */
     private long periodStartNanos;
 
-    /** Guarded by this. */
     private int retriesInPeriod = MAX_RETRIES_PER_PERIOD;
 
-    /** Guarded by this. */
     private boolean decisionPending;
 
     public DiskErrorRetrier(Runnable resumeGuest) {

@@ -24,8 +24,8 @@ public final class DiskFullHandler {
     private static final long MIN_FREE_BYTES = 1024 * 1024;
 
     /**
-     * The write is retried periodically even if the free space has not grown, because the error may
-     * have another cause, such as a quota.
+     * The write is retried periodically even if no free space is found. The free space is not a
+     * reliable guide, because the error may have another cause, such as a quota.
      */
     private static final int POLLS_PER_FORCED_RETRY = 15;
 
@@ -40,11 +40,8 @@ public final class DiskFullHandler {
 
     /**
      * Creates the handler.
-     *
-     * @param diskFileByIndex returns a disk's file by index, or empty if the file is on another server
-     * @param isReplicaAlive whether the VM is still running on this server; the wait ends when this is
-     *     false
-     * @param isPausedOnDiskError whether the guest is still paused on a disk error; checked after each retry
+     * @param diskFileByIndex returns a disk's file by index, or empty if the file is on another
+     * server
      * @param resumeGuest resumes the guest, if that is currently allowed
      * @param waitListener receives the reason repeatedly while the guest waits
      */
@@ -102,6 +99,10 @@ public final class DiskFullHandler {
                 diskName);
     }
 
+    /**
+     * Resumes the guest, and returns whether it is free of disk errors one poll interval later.
+     * Returns false if interrupted.
+     */
     private boolean tryResume() {
         resumeGuest.run();
         return Await.sleepMillis(POLL_INTERVAL.toMillis()) && !isPausedOnDiskError.getAsBoolean();

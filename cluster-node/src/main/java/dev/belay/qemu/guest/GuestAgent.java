@@ -30,7 +30,7 @@ public final class GuestAgent implements AutoCloseable {
     /** Under CPU emulation, the agent may need a second just to launch a helper program. */
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
 
-    /** Earlier sessions that were aborted may have left unread replies. */
+    /** The handshake skips up to this many unread replies from earlier, aborted sessions. */
     private static final int MAX_STALE_LINES = 100;
 
     private static final int MAX_LINE_BYTES = 64 * 1024;
@@ -58,7 +58,6 @@ public final class GuestAgent implements AutoCloseable {
         return connect(socket, sessionTimeout, sessionTimeout);
     }
 
-    /** Opens a session with a separate timeout for the agent's first reply. */
     public static GuestAgent connect(
             Path socket, Duration handshakeTimeout, Duration sessionTimeout) throws IOException {
         var channel = SocketChannel.open(StandardProtocolFamily.UNIX);
@@ -96,7 +95,6 @@ public final class GuestAgent implements AutoCloseable {
         throw new IOException("unexpected response");
     }
 
-    /** Returns the time on the guest's clock. */
     public Instant guestTime() throws IOException {
         send("guest-get-time", JSON.createObjectNode());
         return Instant.EPOCH.plusNanos(readReply().path("return").asLong());
@@ -133,8 +131,8 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Returns true if the agent has frozen the file systems. An agent that does not support
-     * freezing counts as not frozen.
+     * Returns whether the file systems are frozen. The result is false if the agent does not
+     * support freezing.
      */
     public boolean areFileSystemsFrozen() throws IOException {
         send("guest-fsfreeze-status", JSON.createObjectNode());
@@ -144,8 +142,8 @@ public final class GuestAgent implements AutoCloseable {
     /** Asks the guest to power off. The agent sends no reply on success. */
     public void shutDownGuest() throws IOException {
         send("guest-shutdown", JSON.createObjectNode());
-        // QEMU drops undelivered data when the socket closes, so wait for the reply to another
-        // command.
+        // QEMU drops undelivered data when the socket closes. A reply to this handshake proves that
+        // the shutdown command was delivered.
         handshake();
     }
 

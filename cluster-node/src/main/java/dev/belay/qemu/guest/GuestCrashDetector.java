@@ -16,12 +16,12 @@ import java.util.function.LongSupplier;
 import java.util.regex.Pattern;
 
 /**
- * Detects two guest failures that QEMU does not report: reboot loops and early kernel panics. A
- * panic appears only on the console if the guest has not loaded its pvpanic driver yet. The check
- * runs on demand and is purely informational.
+ * Detects two guest failures that QEMU does not report: reboot loops and early kernel panics. Until
+ * the guest has loaded its pvpanic driver, the console log is the only evidence of a panic. The
+ * check runs on demand and is purely informational.
  */
 public final class GuestCrashDetector {
-    /** An OS installer legitimately reboots two or three times. */
+    /** An OS installer legitimately reboots two or three times, which must not count as a loop. */
     static final int MIN_RESETS_IN_LOOP = 4;
 
     static final Duration REBOOT_LOOP_WINDOW = Duration.ofMinutes(5);
@@ -107,7 +107,8 @@ public final class GuestCrashDetector {
     }
 
     /**
-     * Checks only the last line. If more output follows a panic message, the guest is still alive.
+     * Checks only the last line, because any output after a panic message shows that the guest is
+     * alive.
      */
     private Optional<String> detectPanic() {
         var lines = readLastLines();
@@ -117,7 +118,6 @@ public final class GuestCrashDetector {
                 .map(line -> "the guest halted with a kernel panic; last console output: " + line);
     }
 
-    /** Returns the last line that contains a panic message, or else the last line of the log. */
     private String lastPanicOrLastLine() {
         var lines = readLastLines();
         return lines.reversed().stream()

@@ -4,8 +4,8 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Delays keyboard and mouse input while the guest is briefly paused for a COLO checkpoint. QEMU
- * discards input that arrives during a pause.
+ * Delays keyboard and mouse input while the guest is briefly paused for a COLO checkpoint, because
+ * QEMU would discard that input.
  */
 public final class GuestPauseTracker {
     /** Checkpoints are shorter than this. A longer pause has another cause and may not end soon. */

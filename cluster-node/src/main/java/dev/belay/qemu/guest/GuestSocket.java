@@ -12,7 +12,10 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
 import java.util.Arrays;
 
-/** A channel to a guest's screen or console through one of QEMU's Unix sockets. */
+/**
+ * A channel to a guest's screen or console through one of QEMU's Unix sockets. A write first waits
+ * briefly for a paused guest to resume.
+ */
 public record GuestSocket(SocketChannel channel, GuestPauseTracker pauseTracker)
         implements DataChannel {
     private static final int MAX_READ_BYTES = 32 * 1024;

@@ -10,11 +10,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects when a guest is paused permanently. This happens after an internal QEMU error, such as a
- * KVM failure, or if a disk fails while replication is being shut down.
+ * Detects a paused guest that will not resume by itself. Such a pause has two causes. One is an
+ * internal QEMU error, such as a KVM failure. The other is a disk failure while replication is
+ * being shut down.
  *
- * <p>QEMU sends the same STOP event for every kind of pause, so this class queries the status if a
- * pause persists.
+ * <p>QEMU sends the same STOP event for every kind of pause. If a pause persists, this class
+ * queries QEMU's status to find the cause.
  */
 public final class GuestStopMonitor {
     public static final String STATUS_INTERNAL_ERROR = "internal-error";
@@ -66,8 +67,8 @@ public final class GuestStopMonitor {
     }
 
     /**
-     * Queries the status, retrying until QEMU replies or the guest resumes. The retries also stop
-     * if the connection is lost, because {@code ReplicaQmp} checks the status after reconnecting.
+     * Queries the status, retrying until QEMU replies, the guest resumes, or the connection is
+     * lost. After a lost connection, {@code ReplicaQmp} reconnects and checks the status itself.
      */
     private void queryStatus(long versionAtStop) {
         var client = qmp.get();

@@ -44,8 +44,8 @@ public final class GuestSuspendHandler {
     }
 
     /**
-     * Retries until the guest runs, because QEMU refuses a wakeup while the guest is paused. The
-     * retries stop if the guest has suspended again, because that starts a new retry loop.
+     * Retries until the guest runs, because QEMU refuses a wakeup while the guest is paused. If the
+     * guest suspends again, a new retry loop replaces this one.
      */
     private void wakeWithRetries(long suspendNumber) {
         var client = qmp.get();

@@ -11,11 +11,10 @@ public final class Autogroup {
     private Autogroup() {}
 
     /**
-     * Sets the session's nice value. Without CAP_SYS_ADMIN, the kernel accepts only a few writes
-     * per second and rejects the others with EAGAIN. This method uses a stream, which reports
-     * EAGAIN as an {@link IOException}; {@code Files.writeString} would treat it as an internal
-     * error.
-     *
+     * Sets the session's nice value. If this process lacks CAP_SYS_ADMIN, the kernel accepts only a
+     * few writes per second and rejects the others with EAGAIN. This method uses a stream so that
+     * EAGAIN is thrown as an {@link IOException}. {@code Files.writeString} would treat EAGAIN as
+     * an internal error.
      * @param file {@code /proc/PID/autogroup}
      */
     public static void setNice(Path file, int nice) throws IOException {

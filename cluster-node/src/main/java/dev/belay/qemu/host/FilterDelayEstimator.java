@@ -1,10 +1,11 @@
 package dev.belay.qemu.host;
 
 /**
- * Estimates how long an update of the kernel's packet filter takes. The filter may pass guest
- * traffic only until the server's lease expires, but a filter entry's timeout starts only when the
- * kernel applies the update. The caller therefore shortens the timeout by an allowance, which is
- * twice the duration of the previous update.
+ * Estimates how long an update of the kernel's packet filter takes. Filter entries that pass guest
+ * traffic must time out by the end of the server's lease. An entry's timeout starts when the kernel
+ * applies the update, so a slow update would make the entry outlive the lease. To prevent that, the
+ * caller shortens the timeout by an allowance. The allowance is normally twice the duration of the
+ * previous update.
  *
  * <p>All values are in nanoseconds. This class is not thread-safe.
  */
@@ -17,11 +18,10 @@ public final class FilterDelayEstimator {
     }
 
     /**
-     * Returns the time to subtract from the timeout. If the estimate would use up the whole lease,
-     * the minimum is returned instead, so that a single slow update cannot prevent all further
-     * updates. This is safe because the caller checks afterward whether the allowance was
-     * sufficient.
-     *
+     * Returns the time to subtract from the timeout. If the estimate would use up the remaining
+     * lease, this method returns {@code minAllowance} instead. Without this fallback, a single slow
+     * update could prevent all further updates. The fallback is safe, because the caller checks
+     * after the update whether the allowance was sufficient.
      * @param remainingLease the longest time for which any filter entry may still pass traffic
      */
     public long allowance(long remainingLease) {

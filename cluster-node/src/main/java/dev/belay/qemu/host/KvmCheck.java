@@ -32,8 +32,8 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
             Pattern.compile("(KVM internal error|KVM: entry failed|error: kvm run failed).*");
 
     /**
-     * This limit is in CPU time so that a busy server does not fail the check. It exceeds the CPU
-     * time of a whole boot, even under emulation.
+     * This limit counts CPU time rather than elapsed time, so that a busy server does not fail the
+     * check. A whole boot takes less CPU time than this, even under emulation.
      */
     private static final Duration MAX_CPU_TIME_WITHOUT_OUTPUT = Duration.ofSeconds(5);
 
@@ -105,6 +105,7 @@ public record KvmCheck(Path qemu, Path kernel, Path initrd) {
         return failure.contains(NO_PROGRESS) || KVM_ERROR.matcher(failure).find();
     }
 
+    /** Returns the reason why the boot failed, or empty if it succeeded. */
     private static Optional<String> awaitBoot(Process process) throws IOException {
         var stream = process.getInputStream();
         var output = new StringBuilder();

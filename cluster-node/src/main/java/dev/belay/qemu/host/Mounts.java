@@ -67,12 +67,12 @@ public record Mounts(List<Path> expected, Set<Path> mounted) {
     }
 
     /**
-     * Looks up the directory's mount point in /etc/fstab, and returns that mount point if nothing
+     * Looks up the directory's mount point in /etc/fstab. Returns that mount point only if nothing
      * is mounted on it.
      */
     public Optional<Path> findMissingMount(Path directory) {
         if (mounted.isEmpty()) {
-            // The current mounts are unknown.
+            // An empty set means that the current mounts could not be read.
             return Optional.empty();
         }
         return expected.stream()

@@ -56,7 +56,6 @@ public record PairSettings(
                     Duration.ofSeconds(5),
                     Optional.empty());
 
-    /** The settings for the lockstep self-test of a QEMU build. */
     public static final PairSettings SELF_TEST =
             of(
                     Duration.ofMillis(100),
@@ -74,7 +73,6 @@ public record PairSettings(
         return budget.compareTo(checkpointDelay) < 0 ? budget : checkpointDelay;
     }
 
-    /** Creates settings with the given values and defaults for all others. */
     public static PairSettings of(
             Duration checkpointDelay,
             CheckpointDelayPolicy.Bounds checkpointDelayBounds,

@@ -25,7 +25,10 @@ public record QemuBuild(Path program, long size, long modifiedMillis) {
         }
     }
 
-    /** Hashed into the names of stored self-test results, so it must survive renames. */
+    /**
+     * This text is hashed into the names of stored self-test results, so it must not change when
+     * the record or its components are renamed.
+     */
     @Override
     public String toString() {
         return "QemuBuild[program=%s, size=%s, modifiedMillis=%s]"

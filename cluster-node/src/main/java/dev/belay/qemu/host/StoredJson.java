@@ -19,6 +19,7 @@ public final class StoredJson {
 
     private StoredJson() {}
 
+    /** Creates a mapper that uses default values for missing fields. */
     private static ObjectMapper createMapper() {
         var defaults =
                 List.of(

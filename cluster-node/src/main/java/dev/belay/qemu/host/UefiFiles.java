@@ -8,8 +8,6 @@ import java.util.Optional;
 /**
  * Locates the UEFI firmware files of Debian's {@code ovmf} package. Files bundled with QEMU take
  * precedence over those installed on this server.
- *
- * @param qemuBinary {@code qemu-system-x86_64}
  */
 public record UefiFiles(Path qemuBinary) {
     private static final String OVMF_DIR = "usr/share/OVMF";
@@ -26,8 +24,8 @@ public record UefiFiles(Path qemuBinary) {
     }
 
     /**
-     * Returns the UEFI variables with which a new Secure Boot VM starts. They enable Secure Boot
-     * and include Microsoft's keys.
+     * Returns the file of UEFI variables with which a new Secure Boot VM starts. These variables
+     * enable Secure Boot and include Microsoft's keys.
      */
     public Path secureBootVariablesTemplate() {
         return find("OVMF_VARS_4M.ms.fd");

@@ -1,7 +1,4 @@
-/**
- * Host-level utilities for settings, external commands, files and waiting. None of them depends on
- * a running QEMU.
- */
+/** This server's QEMU settings, and utilities that inspect its kernel, mounts and firmware. */
 @NullMarked
 package dev.belay.qemu.host;
 

@@ -21,8 +21,8 @@ public final class BlockMap {
             long start, long length, int depth, long fileEnd, boolean zero, boolean compressed) {}
 
     /**
-     * Returns how many bytes a {@link Range#fileEnd} may exceed the file's length before the file
-     * counts as truncated.
+     * Returns the number of bytes by which {@link Range#fileEnd} may exceed the file's length.
+     * Beyond that, the file counts as truncated.
      */
     public static long truncationTolerance(String format) {
         return switch (format) {

@@ -37,12 +37,12 @@ public final class ImageCheck {
     public record Unusable(String reason) implements FormatResult {}
 
     /**
-     * Detects the format of a disk that has no explicit format. This runs once, before the VM is
-     * created, and the result is stored with the VM.
+     * Detects the format of a disk that has no explicit format. The result is stored with the VM,
+     * so later starts do not repeat the detection.
      *
-     * <p>The format is never inferred from content that a guest may have written. Otherwise a guest
-     * could write a qcow2 header to its raw disk, declare any file on the server as the backing
-     * file, and then read that file.
+     * <p>A qcow2 header alone is not trusted if the VM writes to the file, or if the header refers
+     * to other files. Otherwise a guest could write a qcow2 header to its raw disk, declare any
+     * file on the server as the backing file, and then read that file.
      */
     public FormatResult detectFormat(DiskSpec disk, String path) {
         var formatFromName = ImageNames.inferFormat(path);
@@ -61,8 +61,7 @@ public final class ImageCheck {
                 case ImageContent.DifferencingVhd _ ->
                         new Unusable(
                                 describe(disk, path) + " " + ImageContent.DifferencingVhd.PROBLEM);
-                // Skip block devices: the remedy is meant for downloaded files, and a device may
-                // legitimately hold any data.
+                // Block devices are exempt, because they may legitimately hold any data.
                 case ImageContent.Unsupported(var description, var remedy)
                         when !path.startsWith("/dev/") ->
                         new Unusable(
@@ -88,7 +87,10 @@ public final class ImageCheck {
                 || info.json().at("/format-specific/data").has("data-file");
     }
 
-    /** Returns the problems of a file that is known to be readable. */
+    /**
+     * Returns the problems that make the file unusable for the disk. The caller must have checked
+     * that the file is readable.
+     */
     public List<String> problems(DiskSpec disk, String path) {
         var problems = new ArrayList<String>();
         var description = describe(disk, path);
@@ -120,8 +122,8 @@ public final class ImageCheck {
     }
 
     /**
-     * Returns why a new disk cannot use this image yet. Neither the image nor its backing files may
-     * be truncated or still open for writing.
+     * Returns a problem if the image or a file in its backing chain is truncated. If Belay creates
+     * the disk from the image, a file that is locked for writing is a problem too.
      */
     public Optional<String> newDiskProblem(DiskSpec disk, String path) {
         var file = path;
@@ -153,7 +155,9 @@ public final class ImageCheck {
         return Optional.empty();
     }
 
-    /** Returns why a readable file cannot be used in a CD drive, if there is a known reason. */
+    /**
+     * Returns why a readable file cannot be used in a CD drive, or empty if no problem is found.
+     */
     public Optional<String> isoProblem(String drive, String path) {
         return isoContentProblem(Path.of(path))
                 .map(reason ->
@@ -213,17 +217,13 @@ public final class ImageCheck {
 
     private record ImageInfo(Tool.Result result, JsonNode json) {}
 
-    /**
-     * Runs {@code qemu-img info}. If the format is empty, QEMU probes it, as it would when opening
-     * the image.
-     */
     private ImageInfo queryInfoIgnoringLock(String path, String format) {
         return queryInfo(path, format, true);
     }
 
     /**
-     * Runs {@code qemu-img info}.
-     *
+     * Runs {@code qemu-img info}. If the format is empty, QEMU probes it, as it would when opening
+     * the image.
      * @param ignoreWriteLock whether to ignore a write lock held by another process on any server
      */
     private ImageInfo queryInfo(String path, String format, boolean ignoreWriteLock) {

@@ -11,7 +11,8 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * The type of a file's content, detected from its first bytes because its name may be misleading.
+ * The type of a file's content. It is detected from the first bytes, because the file name may be
+ * misleading.
  */
 public sealed interface ImageContent {
     /** Enough to cover every known signature. */
@@ -40,7 +41,7 @@ public sealed interface ImageContent {
     /** Content without a known signature, which may be a raw disk. */
     record Unrecognized() implements ImageContent {}
 
-    /** Reads the start of the file. This method blocks. */
+    /** Detects the type of the file's content. This method blocks. */
     static ImageContent of(Path file) throws IOException {
         try (var in = new RandomAccessFile(file.toFile(), "r")) {
             var head = new byte[HEAD_BYTES];

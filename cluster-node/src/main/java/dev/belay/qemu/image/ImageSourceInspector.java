@@ -54,7 +54,9 @@ public final class ImageSourceInspector {
         }
     }
 
-    /** Describes the file, or throws an exception that states its problem and the remedy. */
+    /**
+     * Inspects the file. If the file is unusable, the exception states the problem and the remedy.
+     */
     public Source inspect(Path file) throws IOException {
         var content = ImageContent.of(file);
         var descriptor = readVmdkDescriptor(file);
@@ -66,8 +68,8 @@ public final class ImageSourceInspector {
                             throw unusableFileError(file, ImageContent.DifferencingVhd.PROBLEM);
                     case ImageContent.Unrecognized _ ->
                             queryInfo(file, "-f", descriptor.isPresent() ? "vmdk" : "raw");
-                    // Letting qemu-img probe the format is safe here, because a guest did not write
-                    // this header.
+                    // VMs cannot use this format directly, but qemu-img may be able to convert it.
+                    // Let qemu-img probe the format. References to other files are checked below.
                     case ImageContent.Unsupported _ -> queryInfo(file);
                 };
         var format = info.path("format").asText();
@@ -126,8 +128,9 @@ public final class ImageSourceInspector {
 
     /**
      * Rejects dependencies on other files, and returns the lengths of the image's own files. Only a
-     * VMDK may consist of several files, which must be .vmdk files in one directory. Otherwise a
-     * guest could write a VMDK descriptor to its raw disk and thereby import another VM's disk.
+     * VMDK may have additional files, which must be .vmdk files in the same directory. Without this
+     * restriction, a guest could fill its raw disk with a VMDK descriptor that points to another
+     * VM's disk. Importing the raw disk would then copy the other VM's data.
      */
     private static NavigableMap<Long, Long> validateAndMeasureFiles(
             Path file, JsonNode info, boolean hasParent) throws IOException {

@@ -26,8 +26,8 @@ public final class ImageTruncationCheck {
     static final long MIB = 1024 * 1024;
 
     /**
-     * Short, because the cluster waits only three seconds for a server to report whether it can run
-     * a VM.
+     * The timeout is short, because a server has only three seconds to report whether it can run a
+     * VM.
      */
     private static final Duration QUICK_CHECK_TIMEOUT = Duration.ofMillis(1_500);
 
@@ -52,14 +52,13 @@ public final class ImageTruncationCheck {
     }
 
     /**
-     * Returns the problem, or empty if none was found. The text starts with a verb, so the caller
-     * must prepend the image's name.
-     *
+     * Describes the problem, or returns empty if none was found. The caller must prepend the
+     * image's name to form a sentence.
      * @param format the image's format; only raw and qcow2 images are checked
      */
     Optional<String> findProblem(Path image, String format) {
-        // A timeout on a large image counts as a pass, because the image is checked again before
-        // use.
+        // A timeout counts as a pass. The check is repeated without this timeout before an image is
+        // imported or copied to a disk.
         return findProblem(
                 image,
                 format,
@@ -180,7 +179,6 @@ public final class ImageTruncationCheck {
         return 0;
     }
 
-    /** Reads up to {@code length} bytes, stopping at the end of the file. */
     static ByteBuffer readUpTo(FileChannel file, long offset, int length) throws IOException {
         var bytes = ByteBuffer.allocate(Math.max(0, length)).order(ByteOrder.BIG_ENDIAN);
         while (bytes.hasRemaining() && file.read(bytes, offset + bytes.position()) > 0) {

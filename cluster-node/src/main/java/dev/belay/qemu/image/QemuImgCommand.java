@@ -37,8 +37,8 @@ public final class QemuImgCommand {
     }
 
     /**
-     * Leaves holes only for at least 1 MiB of zeros. The default of 4 KiB would fragment the target
-     * file.
+     * Creates a hole only for a run of zeros that is at least 1 MiB long. The default of 4 KiB
+     * would fragment the target file.
      */
     public QemuImgCommand withoutSmallHoles() {
         return withArgs("-S", "1M");
@@ -58,7 +58,7 @@ public final class QemuImgCommand {
     }
 
     /**
-     * Returns a runner for this command. The runner times out only if the command stops making
+     * Returns a {@link Tool} that runs this command, and times out only if the command stops making
      * progress.
      */
     public Tool toTool() {

@@ -39,8 +39,9 @@ final class RawImageInspector {
         }
         var cdDescriptor = read(disk, CD_DESCRIPTOR_OFFSET, SECTOR_BYTES);
         if (startsWith(cdDescriptor, "\1CD001")) {
-            // Use the ISO's volume size. A hybrid ISO also has a partition table for booting from
-            // USB, but its partition sizes are rounded up.
+            // Use the ISO's volume size, even if the ISO also has a partition table for booting
+            // from USB. The sizes in that table are rounded up, and could make a complete file seem
+            // truncated.
             return Integer.toUnsignedLong(cdDescriptor.getInt(80))
                     * Short.toUnsignedInt(cdDescriptor.getShort(128));
         }

@@ -38,10 +38,9 @@ public final class VmdkDescriptor {
     private boolean areExtentNamesUtf8 = true;
 
     /**
-     * Parses a descriptor.
-     *
-     * @param head the first {@link #MAX_BYTES} bytes of a descriptor file, or of a sparse extent
-     *     with an embedded descriptor
+     * Parses a descriptor, which is either a file of its own or embedded in a sparse extent. A
+     * sparse extent starts with a magic number, such as KDMV or COWD.
+     * @param head the first {@link #MAX_BYTES} bytes of the file
      */
     public VmdkDescriptor(byte[] head) {
         var text = new String(head, ISO_8859_1);
@@ -138,8 +137,8 @@ public final class VmdkDescriptor {
                             .formatted(FieldReader.toDisplayText(sectorSize)),
                     "In the guest, copy the data to a new disk with 512-byte sectors.");
         }
-        // A parentCID normally indicates a snapshot. A streamOptimized export is always
-        // self-contained, even if it still has a parentCID.
+        // A parent content ID (parentCID) other than all zeros or all ones normally indicates a
+        // snapshot. The exception is a streamOptimized export, which is always self-contained.
         if (parentPath().isEmpty()
                 && !setting("parentcid").matches("(?i)f*|0*")
                 && !setting("createtype").equals("streamOptimized")) {

@@ -26,10 +26,7 @@ final class AdoptionRules {
         this.domain = domain;
     }
 
-    /**
-     * Returns one message for each obstacle to adoption. The message also explains how to remove
-     * the obstacle.
-     */
+    /** Returns one message for each obstacle to adoption, including how to remove it. */
     static List<String> findObstacles(XmlElement domain, UnaryOperator<String> networkXmlByName) {
         var rules = new AdoptionRules(domain);
         rules.checkMachine();

@@ -22,8 +22,11 @@ public final class DomainCheck {
     private DomainCheck() {}
 
     /**
-     * Returns the reasons why this server's hypervisor cannot run the VM. The VM need not be an
-     * adopted VM.
+     * Returns the reasons why this server's hypervisor cannot run the VM. For a VM that is not
+     * adopted, this checks only the hypervisor type.
+     *
+     * <p>One such reason is that the VM was started outside Belay. libvirt keeps a status XML for
+     * each running VM, and that XML contains {@code belay:start} only if Belay started the VM.
      */
     public static List<String> problems(VmSpec spec) {
         if (spec.runsOnXen() != XenHost.isDom0()) {

@@ -11,11 +11,12 @@ import java.util.stream.Stream;
 
 /**
  * A marker file showing that Belay controls a libvirt domain on this server. The file is named
- * after the domain's UUID and kept outside its definition, so editing the definition cannot remove
- * the claim.
- *
- * @param appliedHash the hash of the definition that Belay passed to libvirt; empty while Belay is
- *     still taking control of the domain
+ * after the domain's UUID. It is separate from the domain's definition, so editing the definition
+ * cannot remove the claim.
+ * @param vmName the VM's name in Belay
+ * @param domainName the VM's name in libvirt
+ * @param appliedHash the hash of the definition that Belay passed to libvirt; empty until Belay has
+ * taken control of the domain
  * @param storedHash the hash of the file in which libvirt stored that definition
  */
 public record DomainClaim(

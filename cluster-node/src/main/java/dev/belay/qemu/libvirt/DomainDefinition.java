@@ -30,8 +30,8 @@ import java.util.stream.Stream;
  */
 public final class DomainDefinition {
     /**
-     * This limit is several times the size of a typical definition, but still lets two definitions
-     * fit in one cluster message.
+     * This limit is several times the size of a typical definition, yet small enough for two
+     * definitions to fit in one cluster message.
      */
     static final int MAX_BYTES = 32 * 1024;
 
@@ -47,7 +47,7 @@ public final class DomainDefinition {
         }
         this.xml = xml;
         this.domain = XmlElement.parse(xml);
-        // The UUID and the name are used in file names.
+        // Validate the UUID and the name, because they are used in file names.
         if (!uuid().matches("[0-9a-f-]{36}") || !name().matches("[^/\\p{Cc}]+")) {
             throw new HypervisorException("The VM's definition has no valid name and UUID.", false);
         }
@@ -95,8 +95,8 @@ public final class DomainDefinition {
                                 .map(nic -> toNicSpec(nic, networkLookup))
                                 .toList())
                 .withGuestOs(xml.contains("microsoft.com/win/") ? GuestOs.WINDOWS : GuestOs.LINUX)
-                // UEFI_SECURE is the only firmware with a variable store, so it is used even
-                // without Secure Boot.
+                // Use UEFI_SECURE for any VM with UEFI variables, even without Secure Boot. No
+                // other firmware type has a variable store.
                 .withFirmware(hasUefiVariables(domain) ? Firmware.UEFI_SECURE : Firmware.BIOS)
                 .withHardware(
                         Hardware.UNSPECIFIED
@@ -150,8 +150,8 @@ public final class DomainDefinition {
     }
 
     /**
-     * Returns the name of the TPM's profile. The profile "null" means the state format of libtpms
-     * 0.9, and counts as no profile.
+     * Returns the name of the TPM's profile, if any. The profile name "null" is treated as no
+     * profile, because it only selects the state format of libtpms 0.9.
      */
     public Optional<String> tpmProfile() {
         return nonBlank(domain.attribute("devices/tpm/backend/profile", "name"))
@@ -250,6 +250,10 @@ public final class DomainDefinition {
                 .map(DomainDefinition::sourcePath);
     }
 
+    /**
+     * Returns the path of the disk's file or block device. At most one of the two attributes is
+     * set.
+     */
     static String sourcePath(XmlElement disk) {
         return disk.attribute("source", "file") + disk.attribute("source", "dev");
     }

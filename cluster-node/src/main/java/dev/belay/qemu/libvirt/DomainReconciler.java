@@ -21,9 +21,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Keeps this server's libvirt domains consistent with the cluster's adopted VMs, which libvirt
- * launches under Belay's control. Each VM's domain is defined and then tested with a {@link
- * TrialStart}. A domain is removed when its VM leaves the cluster. This class blocks and is not
- * thread-safe.
+ * launches under Belay's control. Each VM's domain is claimed (marked as managed by Belay),
+ * defined, and then tested with a {@link TrialStart}. A domain is abandoned (removed from libvirt)
+ * when its VM leaves the cluster. This class blocks and is not thread-safe.
  */
 public final class DomainReconciler {
     private static final Logger log = LoggerFactory.getLogger(DomainReconciler.class);
@@ -32,8 +32,8 @@ public final class DomainReconciler {
     private static final Duration RETEST_INTERVAL = Duration.ofHours(1);
 
     /**
-     * An attempt to reconcile a domain. It is repeated at {@code nextDue}, or earlier if its
-     * inputs change.
+     * An attempt to reconcile a domain. It is repeated at {@code nextDue}, or earlier if its inputs
+     * change.
      */
     private record Attempt(List<Object> inputs, TimeMark nextDue, int consecutiveFailures) {}
 
@@ -136,8 +136,8 @@ public final class DomainReconciler {
     }
 
     private void prepare(LockedDomain domain, VmSpec spec) throws IOException {
-        // Claim the domain even if this server cannot run the VM, because libvirt may have an old
-        // definition of it.
+        // Claim the domain even if this server cannot run the VM. Otherwise libvirt could start the
+        // VM from an old definition.
         domain.claim(spec, true);
         var problem = libvirtError.or(() -> DomainCheck.problems(spec).stream().findFirst());
         if (problem.isPresent()) {
@@ -161,8 +161,8 @@ public final class DomainReconciler {
     }
 
     /**
-     * Returns true if third-party libvirt hooks are installed. Trial starts are then kept rare,
-     * because each trial runs those hooks, which may disturb the VM while it runs on another
+     * Returns true if third-party libvirt hooks are installed, in which case trial starts run less
+     * often. Each trial start runs those hooks, and a hook may disturb the real VM on another
      * server.
      */
     private static boolean hasThirdPartyHooks() {

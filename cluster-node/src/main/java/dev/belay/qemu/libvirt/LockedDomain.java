@@ -62,9 +62,12 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Marks the domain as controlled by Belay. From then on, libvirt starts it only at Belay's
-     * request.
+     * Writes a {@link DomainClaim}, which marks the domain as controlled by Belay. From then on,
+     * libvirt starts the domain only at Belay's request.
      *
+     * <p>The claim's {@code appliedHash} is empty while the adoption is incomplete. It is then
+     * "none" until Belay applies a definition, and afterward the hash of that definition. The claim
+     * also holds the hash of the XML that libvirt stored for the definition.
      * @param isAdopted whether the VM is already registered in the cluster
      */
     public void claim(VmSpec spec, boolean isAdopted) throws IOException {
@@ -124,7 +127,8 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Starts the domain with its CPUs paused. The VM must not already be running on this server.
+     * Starts the domain with its CPUs paused. The caller must ensure that the VM is not running on
+     * this server.
      */
     public void createPaused(VmSpec spec, StartDefinition definition, StartDirectory directory)
             throws IOException {
@@ -177,8 +181,9 @@ public final class LockedDomain implements AutoCloseable {
     }
 
     /**
-     * Deletes Belay's claim on the domain. If the adoption was complete, the domain is also removed
-     * from libvirt, because its disks are stale or in use elsewhere.
+     * Deletes Belay's claim on the domain. If the adoption was complete and the domain was not
+     * released manually, this method also removes the domain from libvirt. Starting the domain here
+     * would be unsafe, because its disks are stale or in use elsewhere.
      */
     public void abandon() throws IOException {
         var claim = DomainClaim.read(uuid);
@@ -190,8 +195,8 @@ public final class LockedDomain implements AutoCloseable {
                 Files.exists(savedDefinitionFile("released"))
                         && !Sha256.hex(storedXml).equals(claim.get().storedHash());
         if (claim.get().appliedHash().isEmpty()) {
-            // The adoption includes a trial start. The domain is left over from it if Belay exited
-            // in the meantime.
+            // The adoption is incomplete. If Belay exited during the adoption's trial start, the
+            // domain may still be running.
             virsh.destroyIfStartedByBelay(claim.get().domainName(), uuid);
         } else if (storedXml.contains(uuid) && !isReleasedManually) {
             saveDefinition("removed", storedXml);

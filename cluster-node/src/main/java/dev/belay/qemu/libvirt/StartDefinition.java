@@ -10,9 +10,9 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Builds the libvirt XML for one start of a VM that libvirt launches under Belay's control. The
- * guest sees the hardware of its original definition, but Belay supplies the disks, tap devices and
- * TPM behind it.
+ * Builds the domain XML for one start of a libvirt VM that Belay controls. The guest sees the
+ * hardware of its original definition, but Belay supplies the backends: disks, tap devices and TPM.
+ * The XML carries a single-use ticket, without which Belay's libvirt hook refuses the start.
  */
 public final class StartDefinition {
     /**
@@ -99,8 +99,8 @@ public final class StartDefinition {
                         .addChild("qemu:frontend");
         addOverride(overrides, "drive", "vd" + index);
         if (disk.attribute("target", "bus").equals("scsi") && !disk.has("serial")) {
-            // Keep the ID that libvirt would derive from the original alias, because the disk's
-            // name in the guest depends on it.
+            // The disk's name in the guest depends on the device ID, which libvirt derives from the
+            // alias. The alias changes below, so set the original ID explicitly.
             addOverride(
                     overrides,
                     "device_id",
@@ -117,8 +117,8 @@ public final class StartDefinition {
                 disk.getOrAddChild("driver")
                         .removeAttributes("io", "copy_on_read", "detect_zeroes", "discard_no_unref")
                         .remove("metadata_cache");
-        // libvirt sees only a placeholder file for the disk. That file is on tmpfs, which does not
-        // support direct I/O.
+        // Avoid cache modes that need direct I/O. libvirt sees only a placeholder file for the
+        // disk, and that file is on tmpfs, which does not support direct I/O.
         driver.setAttribute("type", "raw")
                 .setAttribute(
                         "cache",

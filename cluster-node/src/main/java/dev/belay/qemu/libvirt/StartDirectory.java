@@ -14,10 +14,11 @@ import java.util.stream.Stream;
 
 /**
  * The files for one start of a VM through libvirt: a directory for QEMU, and a single-use ticket
- * file. {@link LibvirtHook} refuses the start without the ticket.
+ * file. {@link LibvirtHook} refuses the start if the ticket file is missing.
  *
- * <p>One AppArmor rule covers the directories of all VMs, so each directory has a random name that
- * other VMs cannot guess.
+ * <p>AppArmor lets every VM access all of these directories. To keep other VMs out, each directory
+ * has a random name that they cannot guess.
+ * @param ticket the random name of the directory and of the ticket file
  */
 public record StartDirectory(String ticket) {
     private static final Path ROOT = Path.of("/run/belay-libvirt");
@@ -73,8 +74,9 @@ public record StartDirectory(String ticket) {
      */
     void changeOwner(int uid) throws IOException {
         if (Files.exists(Path.of("/sys/fs/selinux/enforce"))) {
-            // libvirt does not set SELinux labels on paths in qemu:commandline. A chcon failure is
-            // ignored, because QEMU then reports the denied access.
+            // Set the SELinux labels here, because libvirt does not label paths in
+            // qemu:commandline. A chcon failure can be ignored, because QEMU will report any denied
+            // access.
             Tool.run(
                     CHCON_TIMEOUT,
                     List.of("chcon", "-R", "-t", "svirt_image_t", path().toString()));
@@ -87,8 +89,8 @@ public record StartDirectory(String ticket) {
     }
 
     /**
-     * Removes the ticket and the directory, after which libvirt cannot complete the start. This
-     * method is idempotent.
+     * Removes the ticket file and the directory, after which libvirt cannot complete the start.
+     * This method is idempotent.
      */
     public void remove() throws IOException {
         Files.deleteIfExists(ticketFile());

@@ -13,8 +13,9 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Provides empty disks for a {@link TrialStart}. It also adds dummy block nodes, to test that
- * libvirt's QEMU has every block driver that the real VM will need.
+ * Provides empty disks for a {@link TrialStart}, which tests whether libvirt can start a VM on this
+ * server. This class also adds dummy block nodes, to test that libvirt's QEMU has every block
+ * driver that the real VM will need.
  */
 final class TrialDisks implements Closeable {
     private static final long SIZE_BYTES = 1 << 20;
@@ -31,8 +32,8 @@ final class TrialDisks implements Closeable {
      * Returns QEMU's arguments.
      *
      * <p>The drivers for disk mirroring are tested only when Belay first adopts (takes control of)
-     * the VM. Afterward, a failed trial would prevent the VM from starting, although it can run
-     * without those drivers.
+     * the VM. Later trials skip these drivers, so that a missing driver cannot block a VM that
+     * could run without mirroring.
      */
     List<String> qemuArguments(VmSpec spec, boolean isAdoption) {
         var blockNodes = new ArrayList<String>();

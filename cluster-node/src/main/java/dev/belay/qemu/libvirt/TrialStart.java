@@ -16,9 +16,10 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * Verifies that libvirt can start a VM on this server, and that libvirt runs {@link LibvirtHook}
- * before the start. The trial VM has no real disks or network and stays paused. The result is kept
- * until the server reboots. All methods block.
+ * Verifies that libvirt can start an adopted VM (a libvirt domain that Belay controls) on this
+ * server, and that libvirt runs {@link LibvirtHook} before the start. The trial VM has no real
+ * disks or network and stays paused. The result is kept until the server reboots. All methods
+ * block.
  */
 public final class TrialStart {
     static final String FAILURE_PREFIX = "The trial start failed. ";
@@ -33,8 +34,8 @@ public final class TrialStart {
     private TrialStart() {}
 
     /**
-     * Returns the error message of the last trial with this definition, or {@code ""} if that trial
-     * passed. The Optional is empty if no result is recorded for this definition.
+     * Returns the last trial's error message, or {@code ""} if that trial passed. Returns an empty
+     * Optional if the domain's current XML definition has not been tried.
      */
     public static Optional<String> lastResult(AdoptedDomain adoptedDomain) {
         var hash = Sha256.hex(adoptedDomain.definition());
@@ -93,8 +94,9 @@ public final class TrialStart {
     }
 
     /**
-     * Starts the domain once and returns true if libvirt ran the hook. The hook deletes the ticket
-     * file that authorizes the start.
+     * Starts the domain once, and returns true if libvirt ran the hook. The hook allows a start
+     * only if a ticket file exists, and then deletes that file. If the file is gone after the
+     * start, the hook has run.
      */
     private static boolean startAndCheckHook(
             LockedDomain domain, VmSpec spec, TpmLauncher tpmLauncher) throws IOException {
@@ -108,7 +110,8 @@ public final class TrialStart {
         try {
             if (spec.runsOnXen()) {
                 // A real Xen start would allocate all guest memory and read the kernel from the
-                // disk. So create no ticket, and test only that the hook refuses the start.
+                // disk. To avoid that, omit the ticket and test only that the hook refuses the
+                // start.
                 domain.createPaused(spec, definition.withoutElements("devices"), directory);
                 return false;
             }

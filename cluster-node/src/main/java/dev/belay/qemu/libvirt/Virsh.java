@@ -106,6 +106,10 @@ public record Virsh(AdoptedDomain.Driver driver) {
         }
     }
 
+    /**
+     * Starts the domain with its CPUs paused. The command times out only if the domain's memory
+     * allocation makes no progress.
+     */
     void createPaused(String domain, String xml, StartDirectory directory) throws IOException {
         if (driver == AdoptedDomain.Driver.QEMU) {
             directory.changeOwner(qemuUid());

@@ -10,9 +10,9 @@ import java.util.Deque;
  * is a brief pause in which the guest's state is copied to the secondary. This class is
  * thread-safe.
  *
- * <p>QEMU's checkpoint delay is the interval from one STOP to the next, and was measured to be
- * accurate to about 30 ms. If a checkpoint starts sooner, either Belay forced it or the outputs of
- * the primary and the secondary diverged.
+ * <p>QEMU's checkpoint delay sets the interval from one STOP to the next. In measurements, QEMU
+ * kept to that interval within about 30 ms. An earlier checkpoint has one of two causes: Belay
+ * forced it, or the outputs of the primary and the secondary diverged.
  */
 public final class CheckpointTracker {
     private static final int HISTORY_SIZE = 64;
@@ -34,6 +34,7 @@ public final class CheckpointTracker {
     private long delayNanos;
     private long lastStopNanos = -1;
     private long lastEventNanos = System.nanoTime();
+    /** The start of the checkpoint in progress, or -1 while the guest runs. */
     private long currentStopNanos = -1;
     private boolean isNextForced;
     private boolean isCurrentDivergent;
@@ -108,7 +109,10 @@ public final class CheckpointTracker {
         return totalPausedNanos / 1_000_000;
     }
 
-    /** Summarizes the checkpoints that ended after the given time. */
+    /**
+     * Returns the count, the divergence count and the median pause of the checkpoints that ended
+     * after the given time.
+     */
     synchronized CheckpointDelayPolicy.Sample sampleSince(long sinceNanos) {
         var checkpoints =
                 history.stream().filter(checkpoint -> checkpoint.resumeNanos() > sinceNanos).toList();

@@ -22,8 +22,8 @@ import java.util.stream.Stream;
  */
 public final class ColoNicFilters {
     /**
-     * One day, so effectively never. QEMU connects asynchronously only if reconnecting is enabled,
-     * but it must not actually reconnect.
+     * QEMU connects asynchronously only if reconnecting is enabled. An actual reconnect would
+     * silently lose packets. A delay of a whole day prevents reconnects in practice.
      */
     private static final long RECONNECT_DELAY_MILLIS = 86_400_000;
 
@@ -33,10 +33,12 @@ public final class ColoNicFilters {
     private final ReplicaFiles files;
 
     /**
-     * Maps each NIC to the existing filter before which the new filters are inserted. That is the
-     * TCP rewriter if this QEMU used to be a secondary, and otherwise the {@link Ipv6HoldFilter} filter.
-     * Outgoing packets pass through the filters from last to first, so they are compared after that
-     * filter has processed them.
+     * For each NIC, the ID of an existing filter, if any. That filter is the TCP rewriter if this
+     * QEMU used to be a secondary, and otherwise the redirector through which {@link
+     * Ipv6HoldFilter} injects frames.
+     *
+     * <p>The new filters are inserted before the existing filter. Outgoing packets traverse the
+     * list backward. They pass the existing filter first, and are compared afterward.
      */
     private final Map<Integer, String> nextFilterIdByNic = new HashMap<>();
 
@@ -51,7 +53,6 @@ public final class ColoNicFilters {
     public void connect() throws IOException {
         for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
             var ports = peerAddress.nics().get(nicIndex);
-            // The long delay prevents a reconnect, which would lose packets without any error.
             addChardev(
                     "mirror0-" + nicIndex,
                     clientBackend(inetAddress(ports.mirror()))
@@ -65,7 +66,7 @@ public final class ColoNicFilters {
         }
     }
 
-    /** Adds in advance the objects that do not affect traffic until {@link #activate} is called. */
+    /** Adds those QEMU objects that have no effect on traffic until {@link #activate} is called. */
     public void prepare() {
         for (var nicIndex = 0; nicIndex < nicCount; nicIndex++) {
             if (qmp.hasObject(PairQemuArguments.rewriterId(nicIndex))) {
@@ -81,7 +82,10 @@ public final class ColoNicFilters {
                         compareCommand(nicIndex)));
     }
 
-    /** Activates the filters. Output is then released only if it matches the secondary's. */
+    /**
+     * Activates the filters. From then on, the primary's IPv4 output is held until the secondary
+     * sends the same output or a checkpoint completes.
+     */
     public void activate() {
         runForEachNic(nicIndex ->
                 Stream.of(

@@ -12,15 +12,16 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Works around a bug in QEMU 11.1 and earlier that loses track of an emulated guest's memory
- * writes. When QEMU syncs its dirty bitmap, it re-arms write tracking only if it finds a newly
- * dirty page (physical_memory_sync_dirty_bitmap in migration/ram.c). The last sync of a migration
- * often finds no such page. That is harmless in a normal migration, but in lockstep the source
- * guest keeps running. Until it next switches address spaces, its writes to the affected pages
- * would be missing from the secondary's memory.
+ * writes. KVM is unaffected, because there the kernel tracks writes.
  *
- * <p>A virtual CPU re-arms tracking whenever the memory map changes. While the guest is paused,
- * this class therefore changes the mapping of a BIOS memory window and changes it back. KVM is
- * unaffected, because the kernel tracks writes.
+ * <p>When QEMU syncs its dirty bitmap, it re-arms write tracking only if it finds a newly dirty
+ * page (physical_memory_sync_dirty_bitmap in migration/ram.c). The last sync of a migration often
+ * finds no such page. Some writes then go untracked until the guest next switches address spaces.
+ * That is harmless in a normal migration. In lockstep, however, the source guest keeps running, and
+ * its untracked writes would be missing from the secondary's memory.
+ *
+ * <p>A virtual CPU re-arms tracking whenever the memory map changes. This class therefore remaps a
+ * BIOS memory window of the paused guest, and then restores the mapping.
  */
 public final class DirtyTrackingWorkaround {
     private static final Logger log = LoggerFactory.getLogger(DirtyTrackingWorkaround.class);
@@ -54,14 +55,17 @@ public final class DirtyTrackingWorkaround {
         this.qmp = qmp;
     }
 
-    /** Checks for emulation. Call this while the guest still runs, to keep its pause short. */
+    /**
+     * Asks QEMU whether the guest is emulated. Call this before pausing the guest, so that the
+     * query does not lengthen the pause.
+     */
     public void detectEmulation() {
         emulated = !qmp.run("query-accelerators").path("enabled").asText().equals("kvm");
     }
 
     /**
-     * Re-arms write tracking for all pages. The guest must be paused, and stays paused. This method
-     * blocks.
+     * Re-arms write tracking for all pages. The caller must pause the guest first. This method
+     * blocks, and leaves the guest paused.
      */
     public void rearmTracking() {
         if (!emulated) {
@@ -98,6 +102,10 @@ public final class DirtyTrackingWorkaround {
         }
     }
 
+    /**
+     * Returns the monitor command that reads an I/O port. The size is 'b' for 8 bits or 'w' for 32
+     * bits.
+     */
     private static String portReadCommand(char size, int port) {
         return "i /%s %#x".formatted(size, port);
     }

@@ -21,8 +21,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs the I/O thread for {@link HeldFrames}, which delays a lockstep primary's IPv6 output until
  * the next checkpoint. The thread captures frames at the guest's tap, and passes them back to QEMU
- * once they are safe to send. To detect checkpoints, it also sends <em>tickets</em>: marker packets
- * that QEMU holds until a checkpoint.
+ * after that checkpoint.
+ *
+ * <p>To detect checkpoints, the thread sends QEMU marker packets, called <em>tickets</em>. QEMU
+ * forwards a ticket to the tap only when a checkpoint has completed.
  */
 final class FrameRelay {
     private static final Logger log = LoggerFactory.getLogger(FrameRelay.class);
@@ -35,13 +37,14 @@ final class FrameRelay {
     private static final short ALL_PROTOCOLS = Short.reverseBytes((short) 3);
 
     /**
-     * The size of the largest TCP segment plus its headers. QEMU's redirector filter has the same
-     * limit.
+     * Enough for the largest TCP segment plus its headers, and within the limit of QEMU's
+     * redirector filter.
      */
     private static final int MAX_PACKET_BYTES = 65536 + 1024;
 
     /**
-     * Limits the ticket rate: QEMU queues only 1,024 tickets, and a checkpoint may be 10 s away.
+     * Keeps QEMU's packet queue from overflowing. The queue holds 1,024 tickets, and the checkpoint
+     * that empties it may be 10 s away.
      */
     private static final Duration TICKET_INTERVAL = Duration.ofMillis(10);
 
@@ -69,8 +72,8 @@ final class FrameRelay {
             tap.attachFilter(HeldFrames.SOCKET_FILTER.stream().mapToLong(Long::longValue).toArray());
             tap.setOption(SOL_PACKET, PACKET_VNET_HDR, intOption(1));
             tap.setOption(SOL_PACKET, PACKET_IGNORE_OUTGOING, intOption(1));
-            // This socket also receives the frames that are passed back to QEMU. They must not fill
-            // the buffer, or a ticket could be lost.
+            // The buffer must not overflow, or a ticket could be lost. It receives each frame
+            // twice: once from the guest, and again after the frame has been passed back to QEMU.
             tap.setOption(SOL_SOCKET, SO_RCVBUFFORCE, intOption(2 * HeldFrames.MAX_QUEUED_BYTES));
             tap.bind(
                     ByteBuffer.allocate(20)
@@ -84,7 +87,8 @@ final class FrameRelay {
                             replica,
                             tap,
                             SocketChannel.open(UnixDomainSocketAddress.of(redirectorSocket)));
-            // A virtual thread would pin its carrier in the native call.
+            // Use a platform thread. A virtual thread would pin its carrier in the native receive
+            // call.
             Threads.daemon("ipv6-" + device).start(relay::run);
             return relay;
         } catch (IOException | RuntimeException e) {

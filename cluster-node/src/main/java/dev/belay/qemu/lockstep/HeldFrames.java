@@ -10,13 +10,14 @@ import java.util.List;
 
 /**
  * Holds one NIC's outgoing IPv6 frames until the next lockstep checkpoint has copied the guest's
- * state to the secondary. QEMU would send the frames immediately, so the packet filter drops them
- * and this class keeps a copy.
+ * state to the secondary. QEMU does not hold these frames itself. Instead, the packet filter drops
+ * them, and this class keeps copies to send later.
  *
  * <p>To detect a checkpoint without relying on clocks or events, this class injects a
- * <em>ticket</em>, a numbered IPv4 packet, into the primary's output. The secondary sends no
- * matching packet, so QEMU holds the ticket until the next checkpoint. When the ticket arrives at
- * the tap, all earlier frames are safe to send.
+ * <em>ticket</em>, a numbered IPv4 packet, into the primary's output. QEMU holds an IPv4 packet
+ * until the secondary sends the same packet or a checkpoint completes. The secondary never sends
+ * the ticket. So when the ticket arrives at the tap, a checkpoint has completed, and all earlier
+ * frames are safe to send.
  *
  * <p>This class does no I/O and is not thread-safe. Its input comes from a packet socket on the
  * tap, and its output goes to a QEMU filter-redirector.
@@ -30,8 +31,9 @@ final class HeldFrames {
     static final int SOCKET_HEADER_BYTES = 10;
 
     /**
-     * A classic BPF program that accepts IPv6, probes (EtherType 0) and tickets (source 03:00:…).
-     * It rejects VLAN-tagged frames, because the socket would strip their tag.
+     * A classic BPF program that accepts IPv6, the {@link #headerSizeProbe} (EtherType 0) and
+     * tickets (source 03:00:…). It rejects VLAN-tagged frames, because the socket would strip their
+     * tag.
      */
     static final List<Long> SOCKET_FILTER =
             List.of(
@@ -71,8 +73,8 @@ final class HeldFrames {
     private final Deque<QueuedFrame> queue = new ArrayDeque<>();
 
     /**
-     * Identifies this instance's tickets, because QEMU may still hold tickets of an earlier node
-     * process.
+     * Distinguishes this object's tickets from those of an earlier node process, which QEMU may
+     * still be holding.
      */
     private final long sessionId;
 
@@ -142,6 +144,10 @@ final class HeldFrames {
                 && frame.getLong(TICKET_HEADER.length) == sessionId;
     }
 
+    /**
+     * Returns true for IPv6 frames, except for neighbor discovery and for frames that {@link
+     * #releaseUpTo} has already marked.
+     */
     private static boolean mustHold(ByteBuffer frame) {
         boolean isNeighborDiscovery =
                 frame.get(NEXT_HEADER_OFFSET) == 58
@@ -172,8 +178,8 @@ final class HeldFrames {
     }
 
     /**
-     * Removes and returns the frames up to this number. Each frame is marked so that the packet
-     * filter lets it pass.
+     * Removes and returns the frames up to this number. Each frame is marked by setting the
+     * multicast bit of its source MAC address, so that the packet filter lets it pass.
      */
     List<ByteBuffer> releaseUpTo(long maxNumber) {
         var messages = new ArrayList<ByteBuffer>();

@@ -27,10 +27,11 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The secondary's QEMU holds the guest's memory twice: the live copy, and a cache for the next
  * checkpoint. QEMU frees the cache during a takeover, while all clients wait. With 4 KiB pages,
- * that takes about 80 ms per GiB, and filling the cache is slower too. QEMU requests huge pages
- * only for the live copy, so unless {@code transparent_hugepage} is {@code always}, this class
- * requests them for the cache before it is filled. This is best effort, and needs Linux 6.1 or
- * later.
+ * freeing takes about 80 ms per GiB. Small pages also make the cache slower to fill.
+ *
+ * <p>QEMU requests huge pages only for the live copy. This class requests them for the cache before
+ * QEMU fills it. The request is skipped if {@code transparent_hugepage} is set to {@code always}.
+ * The conversion is best effort, and needs Linux 6.1 or later.
  */
 public final class HugePages {
     private static final Logger log = LoggerFactory.getLogger(HugePages.class);
@@ -84,8 +85,6 @@ public final class HugePages {
     /**
      * Starts the conversion on a new thread. Call this when QEMU starts receiving the guest's
      * memory.
-     *
-     * @param guestMemoryMiB the guest's memory size
      */
     public static void collapseAsync(ProcessId qemu, int guestMemoryMiB, BooleanSupplier shouldStop) {
         Threads.daemon("huge-pages-" + qemu.pid())

@@ -14,10 +14,10 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Implements the NIC setting {@code ipv6: held} on a lockstep primary. Lockstep cannot compare the
- * IPv6 output of its two guests, so this setting delays that output until the next checkpoint. This
- * class sets up and removes the QEMU filters and relay threads; {@link HeldFrames} explains the
- * mechanism. All methods block.
+ * Implements the NIC setting {@code ipv6: held}, which delays a lockstep primary's IPv6 output
+ * until the next checkpoint. The delay is needed because COLO cannot compare that output with the
+ * secondary's. This class sets up and removes the QEMU filters and relay threads; {@link
+ * HeldFrames} explains the mechanism. All methods block.
  */
 public final class Ipv6HoldFilter {
     private final Replica replica;
@@ -87,8 +87,8 @@ public final class Ipv6HoldFilter {
     }
 
     /**
-     * Stops holding frames and sends the remaining frames. Call this once the guest runs without a
-     * secondary. This method is idempotent.
+     * Stops holding frames and releases those that are being held. Call this once the guest runs
+     * without a secondary. This method is idempotent.
      */
     public synchronized void stop() {
         isStopped = true;

@@ -12,12 +12,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Flushes the TCP segments that are stuck in QEMU after a lockstep checkpoint. QEMU's
- * filter-rewriter queues incoming segments while the guest is paused, and forwards them only when
- * another segment arrives (net/filter-rewriter.c in QEMU 11.1 and earlier). A client that is
- * waiting for a response sends nothing until TCP retransmits, 200 ms later. When the guest resumes,
- * this class therefore sends a dummy segment to each NIC. QEMU drops that segment before it reaches
- * the guest.
+ * Flushes the TCP segments that are stuck in QEMU after a lockstep checkpoint.
+ *
+ * <p>QEMU's filter-rewriter queues incoming segments while the guest is paused, and forwards them
+ * only when another segment arrives (net/filter-rewriter.c in QEMU 11.1 and earlier). That can take
+ * 200 ms, because a client that is waiting for a response sends nothing until TCP retransmits.
+ *
+ * <p>To avoid the delay, this class sends a dummy segment to each NIC when the guest resumes. The
+ * dummy segment never reaches the guest, because QEMU drops it.
  */
 public final class RewriterFlusher {
     private static final Logger log = LoggerFactory.getLogger(RewriterFlusher.class);

@@ -7,9 +7,9 @@ import dev.belay.replica.HypervisorException;
 import java.util.Optional;
 
 /**
- * Detects whether UEFI writes a variable while the guest's memory is being copied. QEMU does not
- * resend the flash memory after such a write, so the target server would store stale bytes on disk,
- * and the VM might never boot again. All methods block.
+ * Detects whether UEFI writes a variable to its flash memory while the guest's RAM is being copied
+ * to a target server. QEMU does not resend the flash memory after such a write. The target would
+ * then store stale flash contents on disk, and the VM might never boot again. All methods block.
  */
 final class FlashWriteDetector {
     private static final String BITMAP = "flash-written";

@@ -28,11 +28,6 @@ public final class MemoryCopy {
     private final PairAddress peerAddress;
     private final String extraMigrationCapability;
 
-    /**
-     * Creates a copy operation.
-     *
-     * @param extraMigrationCapability an additional QEMU migration capability to enable
-     */
     public MemoryCopy(PairQmp qmp, PairAddress peerAddress, String extraMigrationCapability) {
         this.qmp = qmp;
         this.peerAddress = peerAddress;
@@ -73,7 +68,7 @@ public final class MemoryCopy {
                     SyncProgressTracker.percent(
                             ram.path("total").asLong() - ram.path("remaining").asLong(),
                             ram.path("total").asLong()));
-            // Zero pages count as progress, although their contents are not sent.
+            // All-zero pages ("duplicate") count as progress, although their contents are not sent.
             progress.recordProgress(
                     ram.path("normal-bytes").asLong()
                             + ram.path("duplicate").asLong() * ram.path("page-size").asLong(),

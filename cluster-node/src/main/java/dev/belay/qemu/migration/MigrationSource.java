@@ -18,17 +18,18 @@ import dev.belay.replica.HypervisorException;
 import java.util.List;
 
 /**
- * Runs the source side of a live migration, which ends with the guest paused on both servers.
- * {@code PrimaryDetacher#detach} can undo the migration at any step and resume the guest on the
- * source. All methods block.
+ * Runs the source side of a live migration, which ends with the guest paused on both servers. The
+ * source acts as the primary of a pair, and the target as its secondary. {@code
+ * PrimaryDetacher#detach} can undo the migration at any step and resume the guest on the source.
+ * All methods block.
  */
 public final class MigrationSource {
     /** The indexes of the disks that are not shared with the target. */
     private final List<Integer> disksToCopy;
 
     /**
-     * Throws if the node that coordinates the VM is unreachable. That node decides which side
-     * resumes, so completing the migration without it would leave the guest paused.
+     * Keeps the migration from completing while the coordinator node is unreachable. That node
+     * decides on which server the guest resumes, so the guest would stay paused without it.
      */
     private final Runnable throwIfCoordinatorUnreachable;
 
@@ -61,7 +62,8 @@ public final class MigrationSource {
         this.isLibvirtVm = manifest.spec().adopted().isPresent();
         this.flashWriteDetector = new FlashWriteDetector(qmp, manifest.spec());
         var targetEpoch = state.peer().epoch();
-        // In the BORROWING stage, the guest already runs on the target's disks.
+        // In the BORROWING stage, the guest already accesses the target's disks over the network,
+        // so there is nothing to copy.
         disksToCopy =
                 state.stage() == PairState.Stage.BORROWING
                         ? List.of()

@@ -40,6 +40,11 @@ public final class MigrationTarget {
         this.qmp = qmp;
     }
 
+    /**
+     * Starts listening for the migration, and returns the address that the source must connect to.
+     * A VM adopted from libvirt gets a {@link ResumeGuard}, so that it cannot be resumed before the
+     * migration is committed.
+     */
     public PairAddress listen() {
         var host = settings.nbdAddress();
         if (replica.spec().adopted().isPresent()) {
@@ -95,6 +100,10 @@ public final class MigrationTarget {
         return Await.until(ARRIVAL_TIMEOUT, () -> !qmp.runState().equals("inmigrate"));
     }
 
+    /**
+     * Replaces the placeholder block nodes with the disks that QEMU could not open during the
+     * migration, such as shared disks whose locks the source held.
+     */
     private void openSharedDisks() {
         var spec = replica.spec();
         var epoch = replica.replicaId().epoch();

@@ -31,8 +31,9 @@ public record ResumeGuard(PairQmp qmp) {
     private static final String BLOCK_NODE_NAME = "belay-is-migrating";
 
     /**
-     * With {@code x-check-cache-dropped}, activation fails if the file is still in the page cache.
-     * The dynamic linker is always cached, and every QEMU process has permission to read it.
+     * The file that the guard opens. With {@code x-check-cache-dropped}, activation fails if this
+     * file is in the page cache. The dynamic linker is always in that cache, and every QEMU process
+     * has permission to read it.
      */
     private static final String ALWAYS_CACHED_FILE = "/lib64/ld-linux-x86-64.so.2";
 
@@ -43,7 +44,10 @@ public record ResumeGuard(PairQmp qmp) {
     private static final Map<QmpClient, CompletableFuture<Void>> CANCEL_TASKS =
             new ConcurrentHashMap<>();
 
-    /** Adds the guard. QEMU activates nodes in order, so the disks' nodes must already exist. */
+    /**
+     * Adds the guard. The caller must have added the disks' block nodes already. QEMU activates
+     * block nodes in order, and the guard must come after the disks.
+     */
     void install() {
         if (!isInstalled()) {
             qmp.run(
@@ -78,9 +82,12 @@ public record ResumeGuard(PairQmp qmp) {
     }
 
     /**
-     * Cancels resume requests until the guest has arrived. While a migration is incoming, QEMU
-     * accepts such a request and runs it on arrival. The guard would then make it fail, which
-     * leaves the target unusable in QEMU 10.0 and later.
+     * Cancels resume requests by sending "stop" repeatedly until the incoming migration completes.
+     * If a request arrives too late to be canceled, this method terminates the target.
+     *
+     * <p>During an incoming migration, QEMU defers a resume request instead of refusing it. The
+     * guard would then make the deferred resume fail. In QEMU 10.0 and later, that failure leaves
+     * the target unusable.
      */
     private void cancelDeferredResumes() {
         while (Await.sleepMillis(POLL_MILLIS)) {
@@ -96,11 +103,11 @@ public record ResumeGuard(PairQmp qmp) {
         }
     }
 
-    /** Removes the guard after the guest has arrived. This method is idempotent. */
+    /** Removes the guard after the incoming migration has completed. This method is idempotent. */
     void removeFromTarget() {
         var cancelTask = CANCEL_TASKS.get(qmp.client());
         if (cancelTask != null) {
-            // A late "stop" would pause the guest again.
+            // Wait for the task, because a late "stop" from it would pause the resumed guest.
             cancelTask.join();
         }
         qmp.deleteBlockNodes(List.of(BLOCK_NODE_NAME));
@@ -116,7 +123,8 @@ public record ResumeGuard(PairQmp qmp) {
 
     /**
      * Recovers a source whose migration failed in its last step. If activation fails at that point,
-     * QEMU 11.1 is stuck in a state that it leaves only by completing a migration.
+     * QEMU 11.1 stays in the state "finish-migrate" until another migration completes. This method
+     * therefore runs a migration and discards its data.
      */
     private void migrateToNullSink() {
         log.warn(

@@ -70,7 +70,10 @@ public final class ChecksumExchangeFile implements AutoCloseable {
         writeHeader(0, diskSize, doneBytes, totalBytes, false);
     }
 
-    /** Asks the primary to wait. The primary stops waiting unless this is called repeatedly. */
+    /**
+     * Reports that the disk sync is waiting in the peer's queue. Call this repeatedly, or the
+     * primary stops waiting.
+     */
     public void writeQueuedStatus(long diskSize) throws IOException {
         queueHeartbeats++;
         writeHeader(0, diskSize, 0, 0, true);
@@ -78,7 +81,7 @@ public final class ChecksumExchangeFile implements AutoCloseable {
 
     public void writeResponse(long requestId, DiskChecksums checksums) throws IOException {
         write(checksums.bytes(), CHECKSUMS_OFFSET);
-        // Write the header last, so that the checksums are complete when it becomes visible.
+        // Write the header last, so that the primary never reads incomplete checksums.
         writeHeader(requestId, checksums.diskSize(), 0, 0, false);
     }
 

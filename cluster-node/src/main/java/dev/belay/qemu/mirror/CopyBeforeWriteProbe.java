@@ -6,10 +6,12 @@ import dev.belay.qemu.qmp.QmpException;
 import dev.belay.qemu.replication.PairQmp;
 
 /**
- * Checks that a backup job's copy-before-write snapshot is intact. The job copies each block before
- * the guest overwrites it. If such a copy fails, QEMU (11.1) lets later writes pass without
- * copying, yet the job ends without an error, leaving stale blocks on the target. The failure is
- * visible only by reading the snapshot. All methods block.
+ * Checks that a backup job's copy-before-write snapshot is intact.
+ *
+ * <p>The job copies each block before the guest overwrites it. After one such copy has failed, QEMU
+ * (11.1) lets all later writes proceed without a copy. That leaves stale blocks on the target. The
+ * job still ends without an error. The failure shows only when the snapshot is read. All methods
+ * block.
  */
 final class CopyBeforeWriteProbe {
     private static final String PROBE_NODE = "probe";
@@ -21,8 +23,8 @@ final class CopyBeforeWriteProbe {
 
     /**
      * Creates a probe for one job.
-     *
-     * @param filterNode the job's copy-before-write node, which exists until the job is finalized
+     * @param filterNode the job's copy-before-write block node, which exists until the job is
+     * finalized
      */
     CopyBeforeWriteProbe(PairQmp qmp, String filterNode) {
         this.qmp = qmp;
@@ -44,9 +46,9 @@ final class CopyBeforeWriteProbe {
     }
 
     /**
-     * Tests whether the snapshot is readable by trying to open it as a Bochs image, which makes
-     * QEMU read its first bytes. That format cannot refer to other files, so opening
-     * guest-controlled data is safe.
+     * Tests whether the snapshot is readable. To make QEMU read the first bytes, this method tries
+     * to open the snapshot as a Bochs image. The Bochs format cannot refer to other files, so it is
+     * safe for guest-controlled data.
      */
     boolean isSnapshotIntact() {
         var image = imageOptions();
@@ -57,7 +59,10 @@ final class CopyBeforeWriteProbe {
         return isReadable(qmp, image);
     }
 
-    /** Returns whether the image's first bytes can be read, regardless of their content. */
+    /**
+     * Returns whether the image's first bytes can be read. A wrong-format error counts as success,
+     * because it shows that QEMU has read them.
+     */
     private static boolean isReadable(PairQmp qmp, ObjectNode image) {
         try {
             qmp.run("blockdev-add", image);

@@ -7,8 +7,9 @@ import java.nio.file.Path;
 import java.util.BitSet;
 
 /**
- * A snapshot of which chunks of a disk contain data. Holes are copied almost instantly, so progress
- * and time estimates count only data. Later guest writes are not reflected.
+ * Records which chunks of a disk contained data when the disk was scanned; later guest writes are
+ * not reflected. Progress and time estimates count only these chunks, because holes are copied
+ * almost instantly.
  */
 final class DiskAllocation {
     private final long chunkSize;
@@ -20,8 +21,8 @@ final class DiskAllocation {
     }
 
     /**
-     * Scans the file. If holes cannot be detected, the whole file counts as data. This method
-     * blocks.
+     * Scans the file for data. If holes cannot be detected, the whole file counts as data. This
+     * method blocks.
      */
     static DiskAllocation scan(Path diskFile, Runnable checkAborted) {
         long size = diskFile.toFile().length();
@@ -36,7 +37,6 @@ final class DiskAllocation {
         }
     }
 
-    /** Returns the number of data bytes before the given offset. */
     long dataBytesBefore(long offset) {
         int fullChunks = Math.toIntExact(offset / chunkSize);
         return dataChunks.get(0, fullChunks).cardinality() * chunkSize

@@ -22,14 +22,17 @@ import org.slf4j.LoggerFactory;
  * Finds the blocks in which the peer's disk copies differ from the local copies. This is needed
  * when there is no record of which writes the peer has missed. All methods block.
  *
- * <p>A bitmap starts tracking the guest's writes before the local disks are read, and the peer's
- * copies do not change during the comparison. The differing blocks are then added to that bitmap,
- * so it covers everything that must be copied.
+ * <p>The result is a bitmap of all blocks that must be copied. First, the bitmap starts tracking
+ * the guest's writes. Then the disks are compared, and the differing blocks are added to the
+ * bitmap. The peer's copies need no tracking, because they do not change during the comparison.
  */
 public final class DiskComparison {
     private static final Logger log = LoggerFactory.getLogger(DiskComparison.class);
 
-    /** Each range needs a command, which occupies QEMU's main loop for a millisecond. */
+    /**
+     * Limits the number of ranges that are marked dirty. Each range needs a command that occupies
+     * QEMU's main loop for a millisecond.
+     */
     private static final int MAX_RANGES = 1000;
 
     /** Stays below QEMU's maximum request size. */
@@ -57,8 +60,9 @@ public final class DiskComparison {
     }
 
     /**
-     * Compares the disks, and returns false if a full sync is needed. Otherwise, each local copy's
-     * {@link PairQemuArguments#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
+     * Compares the disks. If the result is true, each local copy's {@link
+     * PairQemuArguments#diffBitmapName} bitmap marks the blocks to copy and keeps tracking writes.
+     * If it is false, a full sync is needed.
      */
     boolean tryCompare(PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         try {
@@ -73,7 +77,8 @@ public final class DiskComparison {
                 return false;
             }
             diskIndexes.forEach(diskIndex -> qmp.addBitmap(localNodeName(diskIndex), bitmapName));
-            // Copying the differences accounts for the other 50% of the progress.
+            // The comparison counts as the first 50% of the progress, and copying the differences
+            // as the rest.
             checksumClient
                     .findDifferences(progress, 50, checkAborted)
                     .forEach((diskIndex, chunks) ->
@@ -94,8 +99,8 @@ public final class DiskComparison {
     }
 
     /**
-     * Returns whether the guest writes directly to the local copy. Otherwise the file and its
-     * bitmap would miss writes.
+     * Returns whether the guest writes directly to the local copy. If it does not, a comparison is
+     * useless, because that copy and its bitmap miss the guest's writes.
      */
     private boolean writesToLocalCopy(int diskIndex) {
         return manifest.spec().disks().get(diskIndex).kind() == DiskKind.MIRRORED
@@ -109,8 +114,8 @@ public final class DiskComparison {
     }
 
     /**
-     * Marks chunks in a node's {@link PairQemuArguments#diffBitmapName} bitmap. QMP cannot set bits
-     * directly, so this method writes to a null disk and merges that disk's bitmap.
+     * Marks chunks in a block node's {@link PairQemuArguments#diffBitmapName} bitmap. QMP cannot
+     * set bits directly, so this method writes to a null disk and merges that disk's bitmap.
      */
     public void markDirty(int diskIndex, String blockNode, ChunkSet chunks, Runnable checkAborted) {
         var scratchNode = PairQemuArguments.scratchNodeName(diskIndex, peerEpoch);
@@ -133,7 +138,8 @@ public final class DiskComparison {
                 }
                 expectedBytes += range.length();
             }
-            // QEMU reports the result of these writes only in its log, so verify the bitmap.
+            // QMP does not report whether these writes succeeded. Check that they set the expected
+            // bits.
             long markedBytes = qmp.dirtyBytes(scratchNode).getOrDefault(bitmapName, 0L);
             if (markedBytes < expectedBytes) {
                 throw new HypervisorException(

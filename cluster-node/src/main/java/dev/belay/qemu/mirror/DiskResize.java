@@ -19,12 +19,12 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Grows the disks of a running guest. The disks must not currently be replicated to another server.
- * The operation blocks, and can be retried after a failure.
+ * Grows the disks of a running guest. The caller must ensure that the disks are not being
+ * replicated to another server. The operation blocks, and can be retried after a failure.
  *
- * <p>An NBD export cannot be resized, so the guest switches to a temporary export of the same file
- * while the regular export is recreated. The guest uses the same file throughout and is never
- * paused (safety.md 30).
+ * <p>The guest accesses each disk through an NBD export. An export cannot be resized, so it is
+ * recreated with the new size. Meanwhile, the guest uses a temporary export of the same file, and
+ * is never paused (safety.md 30).
  */
 public final class DiskResize {
     private final QemuSettings settings;
@@ -61,6 +61,10 @@ public final class DiskResize {
         replica.saveManifest(replica.manifest().withSpec(grownSpec));
     }
 
+    /**
+     * In the storage daemon, disk N consists of the block nodes {@code legN}, {@code lockN} and
+     * {@code fileN}.
+     */
     private void grow(VmSpec spec, int diskIndex) {
         var replicaId = replica.replicaId();
         var disk = spec.disks().get(diskIndex);

@@ -35,9 +35,9 @@ import org.jspecify.annotations.Nullable;
  * Runs the QEMU block jobs that copy a running guest's disks from this server to a peer server. In
  * this class, "node" always means a QEMU block node.
  *
- * <p>Each disk has a <em>mirror job</em>, which forwards new writes and, in a full sync, also
- * copies the existing data. If the peer has a usable older copy, a <em>resync job</em> copies only
- * the changed blocks instead. All methods block.
+ * <p>Each disk has a <em>mirror job</em>, which forwards new writes. In a full sync, the mirror job
+ * also copies the existing data. If the peer has a usable older copy, no full sync is needed, and
+ * an additional <em>resync job</em> copies only the changed blocks. All methods block.
  */
 public final class DiskSyncJobs {
     private static final long POLL_MILLIS = 30;
@@ -67,7 +67,10 @@ public final class DiskSyncJobs {
     /** The bitmaps of each local node as of {@link #start}. No bitmaps are added later. */
     private final Map<String, List<String>> bitmapsByNode = new HashMap<>();
 
-    /** The allocation of each disk that is copied in full, by disk index. */
+    /**
+     * The map of data and holes of each disk that is copied in full, by disk index. It is used to
+     * compute progress.
+     */
     private final Map<Integer, DiskAllocation> allocationByDisk = new HashMap<>();
 
     /**
@@ -108,8 +111,9 @@ public final class DiskSyncJobs {
     public void start(
             PairAddress peerAddress, SyncProgressTracker progress, Runnable checkAborted) {
         PeerReachability.requireReachable(peerAddress);
-        // A partial resync relies on copy-before-write. Before QEMU 10.1, the guest's write fails
-        // if the old block cannot be copied to the peer.
+        // A partial resync needs QEMU 10.1. The resync job copies a block to the peer before the
+        // guest overwrites that block (copy-before-write). If that copy fails, earlier versions
+        // also fail the guest's write.
         boolean canResyncPartially =
                 qmp.isVersionAtLeast(10, 1) && CopyBeforeWriteProbe.isSupported(qmp);
         var files =
@@ -140,13 +144,13 @@ public final class DiskSyncJobs {
                     wereDisksCompared
                             ? Optional.of(PairQemuArguments.diffBitmapName(peerEpoch))
                             : Optional.empty();
-            // The comparison may have taken a long time.
+            // Check the peer again, because the comparison may have taken a long time.
             PeerReachability.requireReachable(peerAddress);
         }
         localNodeNames().forEach(localNode -> bitmapsByNode.put(localNode, qmp.bitmaps(localNode)));
-        // Internal disks (UEFI flash and TPM state) are tiny and always copied in full, because a
-        // bitmap may have missed a write. QEMU does not retry a failed write to the UEFI flash, and
-        // the TPM's disk is written even while the guest is paused.
+        // Always copy the tiny internal disks (UEFI flash and TPM state) in full. Their bitmaps may
+        // have missed a write: QEMU does not retry a failed write to the UEFI flash, and the TPM's
+        // disk is written even while the guest is paused.
         resyncingDisks =
                 diskIndexes.stream()
                         .filter(diskIndex ->
@@ -175,7 +179,8 @@ public final class DiskSyncJobs {
                         false);
             }
             var disk = manifest.spec().disks().get(diskIndex);
-            // Offsets in an ephemeral disk's file do not correspond to disk offsets.
+            // Record the allocation only for a mirrored disk, because offsets in an ephemeral
+            // disk's file do not correspond to disk offsets.
             if (!resyncingDisks.contains(diskIndex) && disk.kind() == DiskKind.MIRRORED) {
                 allocationByDisk.put(
                         diskIndex,
@@ -211,8 +216,9 @@ public final class DiskSyncJobs {
     }
 
     /**
-     * Starts a mirror job. It uses write-blocking mode, because it would otherwise never catch up
-     * with a write-heavy guest. A failed job stays until {@code PrimaryDetacher} cancels it.
+     * Starts a mirror job. The job uses write-blocking mode, because it would otherwise never catch
+     * up with a write-heavy guest. A failed job remains in QEMU until {@code PrimaryDetacher}
+     * cancels it.
      */
     private void startMirrorJob(int diskIndex) {
         qmp.run(
@@ -230,8 +236,9 @@ public final class DiskSyncJobs {
 
     /**
      * Starts copying the blocks marked in the bitmap. The job sits below the mirror job in the
-     * block graph, so that newer guest writes reach the peer after the old data. The bitmap is
-     * never cleared, so an aborted resync loses no information.
+     * block graph. In that position, it sends a block's old data before the mirror job forwards a
+     * newer write to that block. The bitmap is never cleared, so it still marks all changed blocks
+     * if the resync is aborted.
      */
     private void startResyncJob(int diskIndex, String bitmap) {
         qmp.run(
@@ -250,7 +257,7 @@ public final class DiskSyncJobs {
                         .put("bitmap", bitmap)
                         .put("bitmap-mode", "never")
                         .put("on-target-error", "report")
-                        // Otherwise a target failure would fail the guest's write.
+                        // Without this option, a failure on the peer would fail the guest's write.
                         .put("on-cbw-error", "break-snapshot")
                         .put(
                                 "filter-node-name",
@@ -437,9 +444,9 @@ public final class DiskSyncJobs {
     }
 
     /**
-     * Removes the local nodes' bitmaps. Call this before switching the guest to the quorum node,
-     * which writes to both servers. Its writes bypass these bitmaps and would leave them
-     * incomplete.
+     * Removes the local nodes' bitmaps. Call this before switching the guest to QEMU's quorum node,
+     * which writes to both servers. The bitmaps would be incomplete after the switch, because they
+     * do not record writes that go through the quorum node.
      */
     public void removeBitmaps() {
         qmp.runAll(

@@ -14,24 +14,25 @@ import java.util.function.Consumer;
 import java.util.function.LongPredicate;
 
 /**
- * Detects the loss of a mirror, the copy of a guest's disks on another server. It repeatedly
- * connects to the mirror's storage daemon and waits for the NBD greeting. Without this probe, an
- * unresponsive daemon would block the guest for minutes, until TCP times out. The daemon runs
- * independently of the Belay process on its server, so that process is not monitored.
+ * Detects the loss of a mirror, the copy of a guest's disks on another server. The monitor
+ * repeatedly connects to the mirror's storage daemon and waits for the NBD greeting. Without this
+ * probe, an unresponsive daemon would block the guest for minutes, until TCP times out. The Belay
+ * process on the mirror's server is not monitored, because the daemon does not depend on that
+ * process.
  *
  * <p>A timeout could also mean that this server is isolated. Timeouts therefore count as a loss
- * only if this server has reached the cluster's quorum after the first failure (safety.md 7).
+ * only if this server has had contact with the quorum since the first failed probe (safety.md 7).
  */
 public final class MirrorMonitor {
     /**
-     * Consecutive failures are counted instead of elapsed time, because this server itself may have
-     * been paused.
+     * The monitor counts consecutive failures instead of measuring time. Otherwise a pause of this
+     * server would count as time in which the mirror did not respond.
      */
     private static final int MAX_FAILURES = 4;
 
     /**
-     * The limit is higher if the mirror holds the only valid disks, because reporting its loss then
-     * restarts the guest.
+     * Applies if the mirror holds the only valid disks. The limit is higher because a false alarm
+     * would then restart the guest.
      */
     private static final int MAX_FAILURES_FOR_ONLY_COPY = 10 * MAX_FAILURES;
 
@@ -44,10 +45,8 @@ public final class MirrorMonitor {
 
     /**
      * Creates a monitor.
-     *
      * @param timeout how long the daemon may be unresponsive
-     * @param hasQuorumContactSince tests whether this server has reached the quorum after the given
-     *     {@code System.nanoTime} value
+     * @param hasQuorumContactSince takes a {@code System.nanoTime} value
      * @param isOnlyCopy whether the mirror holds the guest's only valid disks
      */
     public MirrorMonitor(

@@ -19,8 +19,9 @@ import java.util.TreeMap;
 import java.util.UUID;
 
 /**
- * Compares a VM's local disks with their copies on the peer server. It obtains the peer's checksums
- * from that server's {@code ChecksumProvider}. All methods block.
+ * Compares a VM's local disks with their copies on the peer server. The peer's {@code
+ * ChecksumProvider} exports one exchange file per disk over NBD. This class writes its request to
+ * that file and reads the peer's checksums from it. All methods block.
  */
 public final class PeerChecksumClient {
     private static final long POLL_MILLIS = 50;
@@ -31,7 +32,10 @@ public final class PeerChecksumClient {
     private final PairAddress peerAddress;
     private final List<Integer> diskIndexes;
 
-    /** A random ID, whose lowest bit is set if the peer does not support the fast hash. */
+    /**
+     * A random ID that also serves as the hash key. An even ID selects the fast hash function. If
+     * the peer does not support that function, the ID is changed to an odd number.
+     */
     private long requestId = UUID.randomUUID().getMostSignificantBits() & ~1L;
 
     public PeerChecksumClient(QemuSettings settings, Manifest manifest, PairAddress peerAddress) {
@@ -59,14 +63,14 @@ public final class PeerChecksumClient {
                 Await.sleepMillis(QUEUE_POLL_MILLIS);
             }
         } catch (IOException _) {
-            // Older Belay versions have no queue. If the peer is down, the sync itself will fail
-            // and report the error.
+            // A failure is ignored. Either the peer runs an older Belay version without a queue, or
+            // it is down and the sync itself will report the error.
         }
     }
 
     /**
-     * Asks the peer to start computing checksums. Throws if the peer offers none, or if its disks
-     * differ in size from the local disks.
+     * Asks the peer to start computing checksums. Throws if the peer exports no exchange file, or
+     * if its disks differ in size from the local disks.
      */
     public void requestChecksums() throws IOException {
         for (var diskIndex : diskIndexes) {
@@ -81,7 +85,10 @@ public final class PeerChecksumClient {
         }
     }
 
-    /** Asks the peer to stop computing checksums. Belay 0.2.0 does not support this request. */
+    /**
+     * Asks the peer to stop computing checksums, by sending the request ID 0. Belay 0.2.0 does not
+     * support this.
+     */
     public void cancelRequest() throws IOException {
         sendRequest(diskIndexes.getFirst(), 0);
     }
@@ -115,8 +122,8 @@ public final class PeerChecksumClient {
                             return exchangeFile.read(
                                     (long) ChecksumExchangeFile.CHECKSUMS_OFFSET + offset, length);
                         }));
-                // Check this last, because the peer may have withdrawn its response in the
-                // meantime.
+                // Check the header last, because the peer may have withdrawn its response while the
+                // checksums were being read.
                 readHeader(exchangeFile).requireMatch(requestId, localChecksums.diskSize());
             }
         }

@@ -8,7 +8,9 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** Checks in the background that a disk on the peer server responds to reads. */
+/**
+ * Checks in the background that a disk copy on the peer (the VM's other server) responds to reads.
+ */
 final class PeerProbe {
     private static final int SECTOR_BYTES = 512;
     private static final Executor DELAYED_EXECUTOR =

@@ -8,8 +8,8 @@ import java.net.Socket;
 import java.time.Duration;
 
 /**
- * Checks that a peer is reachable before QEMU connects to it. QEMU connects on its main loop, so
- * waiting for a dead host would stall the guest.
+ * Checks that a peer is reachable before QEMU connects to it. QEMU blocks its main loop while it
+ * connects, so an unreachable peer would stall the guest.
  */
 final class PeerReachability {
     private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(3);

@@ -12,9 +12,9 @@ import java.util.regex.Pattern;
  * Analyzes a firewall's forward chains, which filter the bridged traffic between VMs and their
  * clients.
  *
- * <p>A table is reported only if it certainly blocks that traffic. An accept rule is assumed to
- * cover VMs unless it matches on connection state or ICMP, or is limited to interfaces other than
- * the VMs' bridges.
+ * <p>To avoid false alarms, this class assumes that an accept rule lets VM traffic pass. It ignores
+ * an accept rule that matches on connection state, on ICMP, or only on interfaces other than the
+ * VMs' bridges.
  */
 public final class ForwardRules {
     private static final Pattern TABLE = Pattern.compile("^table (ip|inet) (\\S+) \\{");

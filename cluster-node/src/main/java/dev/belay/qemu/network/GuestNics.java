@@ -13,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a running guest on this server connected to the client network. Each NIC must be attached
- * to its bridge and use the bridge's MTU, and no firewall may drop its traffic. Restarting the
- * server's network or recreating a bridge detaches the NICs, so this class reattaches them.
+ * Keeps the NICs of a running guest connected to the client network. Each NIC must be attached to
+ * its bridge and use the bridge's MTU, and the firewall must let its traffic pass. Restarting the
+ * server's network or recreating a bridge detaches the NICs. This class then reattaches them.
  */
 public final class GuestNics {
     private static final Logger log = LoggerFactory.getLogger(GuestNics.class);

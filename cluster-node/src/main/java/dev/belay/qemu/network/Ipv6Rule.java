@@ -7,16 +7,20 @@ import java.util.List;
 /**
  * Specifies how the packet filter treats the IPv6 output of a guest at protection level {@code
  * system}. At that level, QEMU's COLO runs the guest in lockstep on a primary and a secondary
- * server, but compares only their IPv4 output. Other output is safe to send only after the next
- * checkpoint has copied the primary's state to the secondary (safety.md 23).
+ * server.
+ *
+ * <p>Output is safe to send only if the secondary could take over without contradicting it. For
+ * IPv4, COLO ensures this by comparing the output of the two instances. COLO does not compare IPv6
+ * output. That output must wait until the next checkpoint has copied the primary's state to the
+ * secondary (safety.md 23).
  */
 public enum Ipv6Rule {
     DROP,
     /** Passes all IPv6. The guest has no secondary, so no output needs to wait for a checkpoint. */
     PASS,
     /**
-     * Passes only neighbor discovery and released frames. Belay holds back a copy of each IPv6
-     * frame and releases it after the next checkpoint.
+     * Belay holds back a copy of each IPv6 frame and releases it after the next checkpoint. Only
+     * those released frames and neighbor discovery pass.
      */
     HOLD;
 
@@ -26,11 +30,18 @@ public enum Ipv6Rule {
      */
     private static final String MATCH_RELEASED_FRAME = "@ll,48,8 & 1 == 1";
 
+    /**
+     * Returns the rule for a guest without a secondary. {@code HELD} means that the NIC may use
+     * IPv6.
+     */
     public static Ipv6Rule forStandaloneGuest(NicSpec nic) {
         return nic.ipv6() == Ipv6.HELD ? PASS : DROP;
     }
 
-    /** Returns the nft rules to place before the rule that drops everything except IPv4 and ARP. */
+    /**
+     * Returns the nft rules to place before the rule that drops everything except IPv4, ARP and
+     * RARP.
+     */
     List<String> rules() {
         return this == DROP
                 ? List.of()

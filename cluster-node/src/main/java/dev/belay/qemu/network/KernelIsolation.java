@@ -29,7 +29,10 @@ public final class KernelIsolation implements NetworkIsolation {
     private static final Duration DRY_RUN_DURATION = Duration.ofSeconds(1);
     private static final String TABLE = "belay_drill";
 
-    /** Adds the table first, because deleting a missing table fails. */
+    /**
+     * Deletes the table whether or not it exists. The "add" is needed because deleting a missing
+     * table fails.
+     */
     private static final String DELETE_TABLE_COMMANDS =
             "add table inet %1$s\ndelete table inet %1$s\n".formatted(TABLE);
 

@@ -9,8 +9,9 @@ import java.nio.ByteOrder;
 import java.time.Duration;
 
 /**
- * Creates, attaches and deletes network devices. It uses netlink instead of the {@code ip} command,
- * because guests wait for these changes and starting a process is slow on a busy server.
+ * Creates, attaches and deletes network devices. These changes must be fast, because guests wait
+ * for them. This class uses netlink instead of the {@code ip} command, which is slow to start on a
+ * busy server.
  *
  * <p>Each change is complete when its method returns, and applies to the network namespace of the
  * thread that called {@link #open}. This class is not thread-safe.
@@ -68,8 +69,7 @@ public final class LinkEditor implements AutoCloseable {
 
     /**
      * Creates a bridge that is down and has no IP addresses. The bridge floods all multicast,
-     * because it has no information about group members.
-     *
+     * because it does not track which ports have joined a multicast group.
      * @param mac the six-byte MAC address
      */
     public void createBridge(String name, byte[] mac, int mtu) throws IOException {
@@ -87,9 +87,8 @@ public final class LinkEditor implements AutoCloseable {
     }
 
     /**
-     * Creates a VXLAN tunnel that is down. No underlying device is specified, so the kernel handles
-     * oversized packets by notifying the sender or fragmenting them.
-     *
+     * Creates a VXLAN tunnel that is down and is not bound to an underlying device. If a packet is
+     * too large for the route, the kernel notifies the sender or fragments the packet.
      * @param id the 24-bit VXLAN ID, which must match at both ends
      * @param port the UDP port
      */
@@ -127,8 +126,8 @@ public final class LinkEditor implements AutoCloseable {
         putAttribute(message, IFLA_INET6_ADDR_GEN_MODE, IN6_ADDR_GEN_MODE_NONE);
         endAttribute(message, familyStart);
         endAttribute(message, familiesStart);
-        // Errors are ignored: a kernel without IPv6 rejects the request, but assigns no address
-        // either.
+        // Errors are ignored: a kernel without IPv6 rejects the request, but such a kernel assigns
+        // no link-local address anyway.
         sendRequest(message);
     }
 
@@ -183,7 +182,8 @@ public final class LinkEditor implements AutoCloseable {
                         .putShort((short) (Netlink.NLM_F_REQUEST | Netlink.NLM_F_ACK | flags))
                         .putInt(++sequenceNumber)
                         .putInt(0)
-                        // Any family, any type of device.
+                        // struct ifinfomsg: family and device type (both unspecified), index,
+                        // flags, change mask.
                         .putInt(0)
                         .putInt(index)
                         .putInt(up ? IFF_UP : 0)
@@ -202,6 +202,7 @@ public final class LinkEditor implements AutoCloseable {
         changeCount++;
     }
 
+    /** Returns the kernel's error code, or 0 on success. */
     private int sendRequest(ByteBuffer message) throws IOException {
         netlink.send(message.putInt(0, message.position()).flip());
         return netlink.awaitAck(sequenceNumber, sequenceNumber);

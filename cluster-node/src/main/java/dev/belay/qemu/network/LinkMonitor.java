@@ -53,7 +53,10 @@ public final class LinkMonitor implements AutoCloseable {
         }
     }
 
-    /** Processes notifications until the idle timeout expires or an error occurs. */
+    /**
+     * Processes notifications until the monitor is closed. Throws if an error occurs or the idle
+     * timeout expires. The caller then reloads the list.
+     */
     private void processNotifications(Netlink netlink) throws IOException {
         var table = new LinkTable();
         var dumpComplete = false;

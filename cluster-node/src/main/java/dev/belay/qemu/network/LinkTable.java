@@ -14,8 +14,8 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tracks the kernel's network devices by parsing rtnetlink messages. Unlike polling with the {@code
- * ip} command, this detects a lost carrier immediately. This class is not thread-safe.
+ * Tracks the kernel's network devices by parsing rtnetlink messages. These messages report a lost
+ * carrier immediately, without polling. This class is not thread-safe.
  */
 public final class LinkTable {
     private static final int NLM_F_DUMP = 0x300;
@@ -24,7 +24,7 @@ public final class LinkTable {
     private static final short RTM_DELLINK = 17;
     private static final short RTM_GETLINK = 18;
 
-    /** The header holds the family, type, index, flags and change mask. */
+    /** The size of {@code struct ifinfomsg}: family, type, index, flags and change mask. */
     private static final int LINK_HEADER_BYTES = 16;
 
     private static final int IFF_LOWER_UP = 0x10000;
@@ -82,7 +82,10 @@ public final class LinkTable {
         return links.values().stream().sorted(Comparator.comparingInt(Link::index)).toList();
     }
 
-    /** Updates the table from the kernel's messages, and returns whether they completed a dump. */
+    /**
+     * Updates the table from the kernel's messages. Returns true if they include the end of the
+     * reply to {@link #dumpRequest}.
+     */
     boolean applyMessages(ByteBuffer messages) throws IOException {
         boolean isDumpComplete = false;
         while (messages.remaining() >= Netlink.HEADER_BYTES) {

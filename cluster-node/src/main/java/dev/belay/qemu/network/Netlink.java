@@ -49,8 +49,8 @@ final class Netlink implements AutoCloseable {
     }
 
     /**
-     * Subscribes to a multicast group. The caller must then send a request, because only sending
-     * gives the socket an address.
+     * Subscribes to a multicast group. The caller must then send a request, because the socket
+     * cannot receive anything until its first send has bound it to an address.
      */
     void joinGroup(int group) throws IOException {
         socket.joinNetlinkGroup(group);
@@ -67,7 +67,6 @@ final class Netlink implements AutoCloseable {
      */
     int awaitAck(int firstSequence, int lastSequence) throws IOException {
         while (true) {
-            // A reply may contain several messages.
             var reply = socket.receive(MAX_REPLY_BYTES);
             while (reply.remaining() >= HEADER_BYTES + Integer.BYTES) {
                 var start = reply.position();

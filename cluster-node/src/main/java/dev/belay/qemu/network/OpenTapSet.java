@@ -13,9 +13,9 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Updates the nftables set of open taps. The {@link PacketFilter} lets a tap transmit only while it
- * is in this set, whose elements expire automatically. The filter creates the set and the taps'
- * chains; this class uses netlink to change elements and delete chains.
+ * Updates the nftables set of open tap devices. The {@link PacketFilter} lets a tap transmit only
+ * while it is in this set, and the set's elements expire automatically. The filter creates the set
+ * and the taps' chains; this class uses netlink to change elements and delete chains.
  *
  * <p>Each change is one transaction: BATCH_BEGIN, the messages, and BATCH_END. The kernel replies
  * only to failed messages and to the last message, which requests an acknowledgment. Methods return
@@ -60,15 +60,19 @@ final class OpenTapSet {
     }
 
     /**
-     * Sets the timeout of each tap's element, whether or not the element exists. Before Linux 6.12,
-     * adding an existing element does not renew it, so the element must be deleted and added again.
-     * Deleting an expired element fails, so the transaction begins with an extra add.
+     * Sets the timeout of each tap's element, whether or not the element exists. The transaction
+     * adds the element, deletes it, and adds it again. The deletion is needed because, before Linux
+     * 6.12, adding an existing element does not renew it. The first add is needed because deleting
+     * an expired element fails.
      */
     Optional<String> renew(Map<String, Long> timeoutsMillis) {
         return update(timeoutsMillis, true);
     }
 
-    /** Removes the taps from the set. Absent taps are not an error. */
+    /**
+     * Removes the taps from the set. Each tap is first added with an arbitrary timeout, because
+     * deleting an absent element would fail.
+     */
     Optional<String> remove(Iterable<String> taps) {
         var timeoutsMillis = new HashMap<String, Long>();
         taps.forEach(tap -> timeoutsMillis.put(tap, 1000L));
@@ -102,7 +106,6 @@ final class OpenTapSet {
         return commit(batch, firstSequence);
     }
 
-    /** Deletes the tap's chain and its rules from the table. */
     synchronized Optional<String> deleteChain(String tap) {
         var batch =
                 ByteBuffer.allocate(3 * HEADER_BYTES + 64 + table.length() + tap.length())

@@ -27,18 +27,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Drops a guest's outgoing packets in the kernel unless its server holds a valid lease, the
- * short-lived permission to run VMs (safety.md 10). An ingress chain on each tap device drops
- * everything unless the tap is in the nftables set {@code open}, whose elements expire
- * automatically. If QEMU resumes after the lease has expired, it therefore cannot transmit, even
- * before its watchdog reacts.
+ * Drops a guest's outgoing packets in the kernel unless the guest's server holds a valid lease
+ * (safety.md 10). A lease is the short-lived permission to run VMs. A lockstep peer can extend that
+ * permission for its own VM (safety.md 14).
  *
- * <p>In lockstep, QEMU's COLO runs the guest on two servers and compares their output, but lets
- * through any traffic that it cannot compare. The tap is therefore put in <em>compared-only</em>
- * mode, which passes only compared traffic and address announcements such as ARP (safety.md 23).
+ * <p>An ingress chain on each tap device drops all packets unless the tap is in the nftables set
+ * {@code open}. The kernel removes each tap from that set by the time the permission expires. A
+ * QEMU that resumes after that time cannot transmit, even before its watchdog reacts.
  *
- * <p>The rules use the {@code netdev} family, so packets are dropped before they reach the bridge.
- * That family is available wherever nftables is.
+ * <p>In lockstep, QEMU's COLO runs the guest on two servers and compares the output of the two
+ * instances. COLO lets through any traffic that it cannot compare. To block that traffic, the tap
+ * is put in <em>compared-only</em> mode. This mode passes only compared traffic, ARP, RARP, and the
+ * IPv6 frames that the tap's {@link Ipv6Rule} allows (safety.md 23).
+ *
+ * <p>The rules use the {@code netdev} family, whose ingress hook sees packets before the bridge
+ * does. Every kernel with nftables has that family.
  */
 public final class PacketFilter {
     private static final Logger log = LoggerFactory.getLogger(PacketFilter.class);
@@ -58,17 +61,26 @@ public final class PacketFilter {
 
     private static final long CLOSED = 0;
 
-    /** Uses platform threads, because a lease grant must not wait for a free carrier thread. */
+    /**
+     * Uses platform threads. A virtual thread might have to wait for a free carrier thread, which
+     * would delay a lease grant.
+     */
     private static final Executor RENEWAL_EXECUTOR =
             Executors.newCachedThreadPool(Threads.daemon("gate").factory());
 
     private final String table;
     private final OpenTapSet openSet;
 
-    /** Maps each filtered tap to the deadline until which it may be open. */
+    /**
+     * Maps each filtered tap to the {@link BootClock} time until which it may be open, or to {@link
+     * #CLOSED} or {@link #MUTED}.
+     */
     private final Map<String, Long> deadlines = new ConcurrentHashMap<>();
 
-    /** A reattached tap has no entry. It stays in the mode set by the previous node process. */
+    /**
+     * Whether each tap is in compared-only mode. A tap registered with {@link #reattach} has no
+     * entry, and keeps the mode that the previous node process set.
+     */
     private final Map<String, Boolean> comparedOnlyByTap = new ConcurrentHashMap<>();
 
     private final Map<String, Ipv6Rule> ipv6Rules = new ConcurrentHashMap<>();
@@ -227,7 +239,10 @@ public final class PacketFilter {
         return deadlines.getOrDefault(tap, CLOSED) > CLOSED;
     }
 
-    /** Closes the taps. If every attempt fails, they close only when the lease expires. */
+    /**
+     * Closes the taps, retrying on failure. If every attempt fails, the taps stay open until the
+     * lease expires.
+     */
     private void closeInKernel(Collection<String> taps) {
         if (taps.isEmpty()) {
             return;
@@ -250,10 +265,6 @@ public final class PacketFilter {
                                 oldDeadline == MUTED ? Long.valueOf(CLOSED) : oldDeadline));
     }
 
-    /**
-     * Switches filtered taps between passing only the traffic that COLO compares and passing all
-     * traffic.
-     */
     public void setPassOnlyComparedTraffic(Collection<String> taps, boolean comparedOnly) {
         lock.lock();
         try {
@@ -284,8 +295,9 @@ public final class PacketFilter {
         try {
             var previousRule = ipv6Rules.getOrDefault(tap, Ipv6Rule.DROP);
             ipv6Rules.put(tap, rule);
-            // The new rule takes effect only in compared-only mode. The mode of a reattached tap is
-            // not recorded, but HOLD is used only in that mode.
+            // Rewrite the chain only if the tap is in compared-only mode. The mode of a reattached
+            // tap is not recorded, so it is inferred from the previous rule: HOLD implies
+            // compared-only mode.
             if (previousRule == rule
                     || !(isInstalled(tap, true) || previousRule == Ipv6Rule.HOLD)) {
                 return;
@@ -336,9 +348,9 @@ public final class PacketFilter {
     }
 
     /**
-     * Writes the current deadlines to the kernel and returns whether that succeeded in time. Each
-     * timeout is shortened by an allowance for the duration of the update. The allowance grows
-     * under load.
+     * Writes the current deadlines to the kernel as timeouts. A timeout starts only when the kernel
+     * applies the update. To compensate for that delay, each timeout is shortened by an allowance,
+     * which grows under load. Returns whether the update succeeded within the allowance.
      */
     private boolean renewKernelTimeouts() {
         lock.lock();
@@ -418,8 +430,8 @@ public final class PacketFilter {
     }
 
     /**
-     * Returns the rules for compared-only mode. COLO does not compare VLAN-tagged IPv4. The rules
-     * drop such frames too, because their outer EtherType is not IP.
+     * Returns the rules that drop traffic which COLO does not compare. This includes VLAN-tagged
+     * IPv4, whose outer EtherType is not IP.
      */
     private String uncomparedTrafficRules(String tap) {
         return Stream.concat(
@@ -443,8 +455,8 @@ public final class PacketFilter {
                 deadlines.remove(tap);
                 comparedOnlyByTap.remove(tap);
                 ipv6Rules.remove(tap);
-                // Depending on the kernel, the element and the chain may have been removed with the
-                // tap.
+                // Errors are ignored, because some kernels remove the element and the chain
+                // together with the tap.
                 openSet.remove(List.of(tap));
                 openSet.deleteChain(tap);
             }

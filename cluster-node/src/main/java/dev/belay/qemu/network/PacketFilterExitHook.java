@@ -8,9 +8,9 @@ import java.util.Collection;
 import java.util.List;
 
 /**
- * Blocks the output of tap devices in the {@link PacketFilter} when this process exits, even if it
- * crashes. The commands are piped in advance to a child {@code nft} process, which runs them only
- * at end of input. That happens when this process exits and the kernel closes the pipe.
+ * Makes the {@link PacketFilter} block the output of the given tap devices when this process exits
+ * or crashes. The commands are piped in advance to a child {@code nft} process, which runs them
+ * only when the pipe is closed. The kernel closes the pipe when this process terminates.
  */
 final class PacketFilterExitHook {
     private final Process nft;
@@ -21,8 +21,9 @@ final class PacketFilterExitHook {
 
     static PacketFilterExitHook install(String table, Collection<String> taps) throws IOException {
         var names = taps.stream().map(tap -> '"' + tap + '"').toList();
-        // Add first: deleting an expired element would fail and leave the other elements in the
-        // set.
+        // A tap is blocked by deleting it from the set "open". Entries of that set expire, and
+        // deleting a missing entry would fail and leave the other taps open. To prevent that
+        // failure, add each tap before deleting it.
         var commands =
                 """
                 add element netdev %1$s open { %2$s }

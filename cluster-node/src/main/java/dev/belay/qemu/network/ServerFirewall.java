@@ -12,13 +12,13 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Detects whether this server's firewall blocks VM traffic. The firewall sees bridged traffic only
+ * Detects whether this server's firewall drops VM traffic. The firewall sees bridged traffic only
  * if bridge netfilter is enabled, for example by Docker.
  */
 public final class ServerFirewall {
     /**
-     * Listing thousands of rules is slow. The refresh interval is this multiple of the listing
-     * time, which limits the cost to 1% of a CPU.
+     * The refresh interval is this factor times the duration of the last rule listing. Listing
+     * thousands of rules is slow, and the factor limits the cost to 1% of a CPU.
      */
     private static final int REFRESH_INTERVAL_FACTOR = 100;
 
@@ -37,7 +37,7 @@ public final class ServerFirewall {
     private ServerFirewall() {}
 
     /**
-     * Returns a user-facing message if the firewall blocks traffic on the bridges. This method
+     * Returns a user-facing message if the firewall drops traffic on the bridges. This method
      * blocks briefly.
      */
     static Optional<String> findProblem(Set<String> bridges) {
@@ -64,7 +64,10 @@ public final class ServerFirewall {
         return Tool.run(NFT_TIMEOUT, List.of("nft", "list", "ruleset"));
     }
 
-    /** Evaluates the most recently read rules. The result is empty if the rules cannot be read. */
+    /**
+     * Returns the nftables tables that drop traffic on the bridges. The result is empty if the
+     * rules cannot be read.
+     */
     private synchronized List<String> blockingTables(Set<String> bridges) {
         long startNanos = System.nanoTime();
         if (startNanos - nextRefreshNanos >= 0) {

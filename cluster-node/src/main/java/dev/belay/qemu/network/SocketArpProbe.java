@@ -9,8 +9,8 @@ import java.time.Duration;
 import java.util.HexFormat;
 
 /**
- * An ARP request that is sent directly through one network device, even a bridge port. The request
- * has no sender IP address, so it does not affect ARP caches.
+ * An ARP request that is sent directly through one network device, which may be a bridge port. The
+ * request has no sender IP address, so it does not affect ARP caches.
  */
 public final class SocketArpProbe implements ArpProbe {
     private static final int AF_PACKET = 17;
@@ -28,7 +28,10 @@ public final class SocketArpProbe implements ArpProbe {
     private static final int BPF_JUMP_IF_EQUAL = 0x15;
     private static final int BPF_RETURN = 0x06;
 
-    /** Zero would mean no timeout. */
+    /**
+     * This timeout is so short that reads return almost immediately. Zero cannot be used, because
+     * it means no timeout.
+     */
     private static final Duration MIN_TIMEOUT = Duration.ofNanos(1000);
 
     private final KernelSocket socket;
@@ -37,7 +40,9 @@ public final class SocketArpProbe implements ArpProbe {
         this.socket = socket;
     }
 
-    /** Sends the request in the calling thread's namespace, and does not wait for a reply. */
+    /**
+     * Sends the request in the calling thread's network namespace, and does not wait for a reply.
+     */
     public static ArpProbe send(Link device, Inet4Address targetIp) throws IOException {
         var socket = KernelSocket.open(AF_PACKET, 0);
         try {
@@ -67,8 +72,8 @@ public final class SocketArpProbe implements ArpProbe {
     }
 
     /**
-     * Returns a BPF program that accepts only ARP replies from the address, so that other traffic
-     * cannot fill the socket's buffer.
+     * Returns a BPF program that accepts only ARP replies from {@code targetIp}, so that other
+     * traffic cannot fill the socket's buffer.
      */
     private static long[] replyFilter(Inet4Address targetIp) {
         return new long[] {

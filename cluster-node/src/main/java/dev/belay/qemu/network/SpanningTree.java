@@ -8,7 +8,7 @@ import java.time.Duration;
 /**
  * Reads a bridge's spanning tree protocol (STP) settings. With STP, a new port drops packets while
  * it goes through the listening and learning states. Each state lasts for the bridge's {@code
- * forward_delay}, which is at least 2 s, so only a bridge without STP forwards immediately.
+ * forward_delay}, which is at least 2 s. Without STP, a new port forwards packets immediately.
  */
 public final class SpanningTree {
     private static final int TICKS_PER_SECOND = 100;

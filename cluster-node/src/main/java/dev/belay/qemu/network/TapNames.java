@@ -10,9 +10,9 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Derives the names of a node's network devices and nftables table. The kernel allows only 15
- * characters, so the names are built from hashes. The prefix is unique to the node, because several
- * nodes may share a kernel in tests.
+ * Derives the names of a node's network devices and nftables table. The names are built from short
+ * hashes, because the kernel limits device names to 15 characters. The prefix is unique to the
+ * node, because several nodes may share a kernel in tests.
  */
 public record TapNames(String nodeHash) {
     private static final String PREFIX = "bly";
@@ -39,8 +39,8 @@ public record TapNames(String nodeHash) {
     }
 
     /**
-     * Returns the name of a NIC's tap. Every run of the VM uses the same name, because the old tap
-     * is deleted before the VM starts again.
+     * Returns the name of a NIC's tap. Every run of the VM uses the same name. This causes no
+     * conflict, because the previous run's tap is either deleted or reused.
      */
     public String tap(VmName vm, int nicIndex) {
         return prefix() + hash(vm.value(), 6) + "." + nicIndex;
@@ -53,8 +53,9 @@ public record TapNames(String nodeHash) {
     }
 
     /**
-     * Returns whether the device is a tap of this node. Among the names that start with {@link
-     * #prefix}, only tap names contain a dot.
+     * Returns whether the device is a tap of this node, or the {@link VlanPort} device that
+     * replaces a tap in its bridge. Among the names that start with {@link #prefix}, only these
+     * contain a dot.
      */
     public boolean isTap(String name) {
         return name.startsWith(prefix()) && name.indexOf('.') > 0;

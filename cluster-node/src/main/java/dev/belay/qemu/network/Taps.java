@@ -84,9 +84,9 @@ public final class Taps {
     }
 
     /**
-     * Returns a MAC address for a bridge port. The address is higher than that of any NIC, because
-     * by default a bridge takes the lowest address among its ports, and the server's address must
-     * not change.
+     * Returns a MAC address for a bridge port. By default, a bridge takes the lowest address among
+     * its ports. The returned address is higher than any NIC's, so adding the port does not change
+     * the bridge's address.
      */
     public static byte[] portMacAddress(String port) {
         return ByteBuffer.allocate(6).putShort((short) 0xfe00).putInt(port.hashCode()).array();
@@ -101,10 +101,10 @@ public final class Taps {
 
     /**
      * Brings the tap up and attaches it to the bridge. This method is idempotent. The tap gets the
-     * bridge's MTU, because a bridge takes the smallest MTU among its ports.
+     * bridge's MTU, because a port with a smaller MTU would lower the bridge's MTU.
      *
-     * <p>This method uses netlink directly, because a lockstep failover waits for it, and starting
-     * {@code ip} would take longer than the rest of the failover.
+     * <p>This method must be fast, because a lockstep failover waits for it. It uses netlink
+     * directly: starting {@code ip} would take longer than the rest of the failover.
      */
     public static void attach(String tap, String bridge) {
         try {
@@ -181,11 +181,12 @@ public final class Taps {
     }
 
     /**
-     * Returns whether the tap is correctly attached. It must either be on the given bridge and have
-     * at least that bridge's MTU, or be on one of Belay's failover bridges.
+     * Returns whether the tap is correctly attached. It must be on the given bridge with at least
+     * that bridge's MTU, or on a bridge that Belay created to bypass a failed uplink.
      *
-     * <p>A larger MTU is harmless and must be kept. Another port may lower the bridge's MTU
-     * temporarily, and lowering the tap's MTU too would make that change permanent.
+     * <p>A larger MTU on the tap is accepted. A bridge takes the smallest MTU among its ports, so
+     * another port can lower the bridge's MTU temporarily. Lowering the tap's MTU to match would
+     * make that reduction permanent.
      */
     static boolean isAttached(String tap, String bridge) throws IOException {
         var master = INTERFACES_DIR.resolve(tap).resolve("master");
@@ -209,8 +210,8 @@ public final class Taps {
     }
 
     /**
-     * Deletes the taps that exist. This may run while other VMs are failing over, so it uses
-     * netlink, which is cheaper than starting {@code ip}.
+     * Deletes the taps that exist. This method uses netlink, because starting {@code ip} could slow
+     * down a concurrent failover of other VMs.
      */
     public static void delete(List<String> taps) {
         // The tap is deleted last, so a missing tap implies that its VLAN devices are deleted too.

@@ -28,7 +28,7 @@ public final class VlanPort {
     private static final Path INTERFACES_DIR = Path.of("/sys/class/net");
     private static final Path VLAN_DEVICES = Path.of("/proc/net/vlan/config");
 
-    /** Without a default VLAN, the bridge passes no frame to the server itself. */
+    /** The private bridge has no default VLAN, so it passes no frames to the server itself. */
     private static final String BRIDGE_OPTIONS =
             "type bridge vlan_filtering 1 vlan_default_pvid 0 mcast_snooping 0";
 
@@ -50,6 +50,10 @@ public final class VlanPort {
         return tap.matches(".+\\.\\d") ? List.of(outerEnd(tap), privateBridge(tap)) : List.of();
     }
 
+    /**
+     * Returns the tap's name with its final digit replaced by a letter: 0 becomes a, 1 becomes b,
+     * and so on.
+     */
     private static String outerEnd(String tap) {
         int lastIndex = tap.length() - 1;
         return tap.substring(0, lastIndex) + (char) ('a' + tap.charAt(lastIndex) - '0');
@@ -110,8 +114,9 @@ public final class VlanPort {
     }
 
     /**
-     * Allows the NIC's VLAN on the outer end, which must already be attached to the server's
-     * bridge. If that bridge is VLAN-aware, it drops all VLANs that are not explicitly allowed.
+     * Allows the NIC's VLAN on the outer end of the veth pair, because a VLAN-aware bridge drops
+     * all VLANs that are not explicitly allowed. The caller must first attach the outer end to the
+     * server's bridge.
      */
     static void allowOnBridge(String tap, NicSpec nic) {
         if (nic.vlan().isPresent() && isVlanAware(nic.bridge())) {

@@ -1,6 +1,6 @@
 /**
- * Guest networking: tap devices, bridges and the kernel packet filter, which passes guest output
- * only while the lease is valid.
+ * Guest networking: tap devices, bridges and the kernel packet filter, which blocks a guest's
+ * output when its permission to run expires.
  */
 @NullMarked
 package dev.belay.qemu.network;

@@ -29,12 +29,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the checksums of this server's copies of a VM's disks. The primary, which runs the VM on
- * another server, uses them to copy only the differences or to verify the copies. This is best
+ * Serves the checksums of this server's copies of a VM's disks. The VM's primary, on another
+ * server, uses the checksums to copy only the differences or to verify the copies. This is best
  * effort: a primary that receives no checksums copies everything.
  *
- * <p>An <em>offer</em> is a session during which requests are served. Requests and responses pass
- * through one {@link ChecksumExchangeFile} per disk, which is exported over NBD.
+ * <p>An <em>offer</em> is a session during which requests are served. Each disk has a {@link
+ * ChecksumExchangeFile} that carries the requests and responses. The primary accesses this file
+ * over NBD.
  */
 public final class ChecksumProvider {
     private static final Logger log = LoggerFactory.getLogger(ChecksumProvider.class);
@@ -59,9 +60,8 @@ public final class ChecksumProvider {
     private ChecksumProvider() {}
 
     /**
-     * Starts an offer. Call this before the replica's address is sent to the primary. Empty copies
-     * are not compared.
-     *
+     * Starts an offer if the copies hold data to compare, or if the sync is large enough to be
+     * queued. Call this before the replica's address is sent to the primary.
      * @param exporterQmp the QMP connection to the process that exports the disks
      */
     public static void offerForSync(
@@ -92,8 +92,8 @@ public final class ChecksumProvider {
     public static void offerForVerification(QemuSettings settings, PairMember member)
             throws IOException {
         var replica = member.replica();
-        // End any offer that is left from the initial sync. The previous node process may have
-        // started it.
+        // End any offer that is left from the initial sync, including an offer from before this
+        // node restarted.
         if (member.state().secondaryAddress().isMirror()) {
             member.onSyncCompleted();
         }
@@ -144,7 +144,8 @@ public final class ChecksumProvider {
             for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
                 var diskFile = diskFile(settings, replica, diskIndex);
                 var exchangePath = replica.files().checksumFile(diskIndex);
-                // A size of zero disables the comparison, because the primary requires equal sizes.
+                // The primary compares checksums only if this size matches its own disk's size.
+                // Zero disables the comparison.
                 long size = allowComparison ? Files.size(diskFile) : 0;
                 offeredDisks.add(
                         new OfferedDisk(
@@ -172,8 +173,9 @@ public final class ChecksumProvider {
         try {
             queueTicket.awaitSlot(_ -> {
                 try {
-                    // A primary that runs an older Belay version sends its request without waiting
-                    // in the queue.
+                    // Stop waiting if the offer has ended or a request has arrived. A primary with
+                    // an older Belay version sends requests without waiting for a slot in the
+                    // queue.
                     if (!Files.exists(firstDisk.exchangePath)
                             || firstDisk.exchangeFile.readRequestId() != 0) {
                         throw new CancellationException();
@@ -189,6 +191,10 @@ public final class ChecksumProvider {
         firstDisk.exchangeFile.writeProgress(firstDisk.size, 0, 0);
     }
 
+    /**
+     * Polls for requests until the offer ends, which deletes the exchange files. A request ID of 0
+     * means that there is no request.
+     */
     private static void serve(
             Replica replica, List<OfferedDisk> offeredDisks, Optional<SyncTicket> queueTicket) {
         var servedRequestIds = new long[offeredDisks.size()];
@@ -266,8 +272,8 @@ public final class ChecksumProvider {
         for (var diskIndex : replica.spec().mirroredDiskIndexes()) {
             var exchangePath = replica.files().checksumFile(diskIndex);
             if (Files.exists(exchangePath)) {
-                // Truncate to free the memory-backed file, because the exporting process keeps it
-                // open.
+                // Truncate the memory-backed file to free its memory. Deleting is not enough,
+                // because the exporting process keeps the file open.
                 try (var file = FileChannel.open(exchangePath, StandardOpenOption.WRITE)) {
                     file.truncate(0);
                     Files.deleteIfExists(exchangePath);

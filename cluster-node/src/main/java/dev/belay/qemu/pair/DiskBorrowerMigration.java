@@ -14,10 +14,12 @@ import dev.belay.replica.HypervisorException;
 import java.util.List;
 
 /**
- * Migrates a <em>borrower</em> to its mirror server. A borrower is a guest whose local disks are
- * outdated, so that it uses the mirror's disks over the network. Only memory needs to be
- * transferred. Once QEMU reports completion, the guest may be running on the target, so it never
- * resumes locally, even after an error. All methods block.
+ * Migrates a <em>disk borrower</em> to its mirror server. A disk borrower is a guest whose local
+ * disks are outdated, so it uses the mirror's disks over the network. Only memory needs to be
+ * transferred.
+ *
+ * <p>Once QEMU reports completion, the guest may be running on the mirror server. From then on,
+ * this class never resumes the local guest, even after an error. All methods block.
  */
 public final class DiskBorrowerMigration {
     private final QemuSettings settings;
@@ -80,6 +82,10 @@ public final class DiskBorrowerMigration {
         return qmp.runState().equals("postmigrate");
     }
 
+    /**
+     * Resumes the guest. For a VM that was adopted from libvirt, this first removes the guard that
+     * blocks resume commands during a migration.
+     */
     private void resumeAfterFailure() {
         if (member.replica().spec().adopted().isPresent()) {
             new ResumeGuard(qmp).removeFromMigrationSource();

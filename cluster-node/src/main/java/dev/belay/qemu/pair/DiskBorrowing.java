@@ -18,11 +18,12 @@ import java.util.Map;
 
 /**
  * Switches a guest to the disk copies on its mirror server ("borrowing") after the cluster has
- * marked the local disks outdated. QEMU keeps the failed writes and retries them on the mirror.
+ * marked the local disks outdated. QEMU keeps any writes that failed locally and retries them on
+ * the mirror. All methods block.
  *
- * <p>The local disks may never respond again, so the switch normally does not wait for them. The
- * exception is the <em>fast path</em>, a mode in which QEMU opens the disk files directly instead
- * of over NBD. All methods block.
+ * <p>The local disks may never respond again, so the switch cancels QEMU's pending NBD requests to
+ * them. On the <em>fast path</em>, QEMU opens the disk files directly instead of using NBD. File
+ * requests cannot be canceled, so the switch must then wait for the local disks.
  */
 final class DiskBorrowing {
     /** A guest on the fast path is restarted if its local disk stalls for longer than this. */
@@ -49,14 +50,13 @@ final class DiskBorrowing {
     /** Performs the switch. This method can be retried after a failure. */
     void switchToMirror(DiskCopyFiles diskCopies) throws IOException {
         boolean usesFastPath = manifest.spec().usesFastPath();
-        // If this process has just restarted, it may still be connecting to QEMU, or be unable to
-        // connect because QEMU is stuck.
+        // If Belay has just restarted, it may not be connected to QEMU yet. The wait is limited,
+        // because a stuck QEMU never accepts the connection.
         boolean _ = Await.until(STUCK_TIMEOUT, () -> !usesFastPath || replica.qmp() != null);
         try {
             switchAllDisks();
         } catch (QmpException e) {
-            // Unlike an NBD request, a file request cannot be canceled, so a hung local disk leaves
-            // QEMU stuck.
+            // On the fast path, a hung local disk leaves QEMU stuck.
             if (usesFastPath
                     && e.kind() != QmpException.Kind.REFUSED
                     && replica.isRunning()
@@ -69,8 +69,8 @@ final class DiskBorrowing {
     }
 
     private void switchAllDisks() throws IOException {
-        // Closing the connections makes pending local writes fail, which pauses the guest. An idle
-        // guest needs the explicit "stop" command.
+        // QMP's "yank" closes the connections to the local disks. Pending local writes then fail,
+        // which pauses the guest. An idle guest needs the explicit "stop" command.
         qmp.yank(instance -> isLocalBlockNode(instance.path("node-name").asText()));
         qmp.run("stop");
         for (var diskIndex : diskIndexes) {

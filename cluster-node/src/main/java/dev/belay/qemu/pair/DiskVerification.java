@@ -40,12 +40,15 @@ public final class DiskVerification {
     private static final int SECTOR_BYTES = 512;
     private static final int READ_BYTES = 1 << 20;
 
-    /** A single reread is not enough, because a guest may toggle a sector between two values. */
+    /**
+     * A single reread is not enough. A guest may change a sector and then change it back, which
+     * makes the sector appear unchanged.
+     */
     private static final int MAX_REREADS = 8;
 
     /**
-     * Counting stops after this many reads have found differences. A resync still covers all
-     * suspect chunks.
+     * The comparison stops counting bytes once this many reads have found differences. A resync
+     * still copies all mismatched chunks.
      */
     private static final int MAX_DIFFERING_READS = 100;
 
@@ -64,7 +67,10 @@ public final class DiskVerification {
         this.isCanceled = isCanceled;
     }
 
-    /** Returns a lower bound for the number of differing bytes, by disk name. */
+    /**
+     * Waits for a free slot in the queue, and compares the disks. Returns a lower bound for the
+     * number of differing bytes, by disk name.
+     */
     public Map<String, Long> compare(BulkQueue queue, ProgressStream listener) throws IOException {
         var percent = new AtomicInteger();
         var estimator =
@@ -177,8 +183,9 @@ public final class DiskVerification {
     }
 
     /**
-     * Reports the peer as lost, because a copy that differs is not valid (safety.md 2). The
-     * subsequent resync repairs the differences. Must run on the VM's work queue.
+     * Reports the peer as lost, so that the cluster stops treating the peer's copy as valid
+     * (safety.md 2). The subsequent resync repairs the differences. Must run on the VM's work
+     * queue.
      */
     public void markPeerOutdated() {
         markMismatchedChunksDirty();

@@ -112,7 +112,7 @@ public final class LockstepSync {
     }
 
     /**
-     * Does as much setup as possible while the guest still runs, to shorten the pause in the last
+     * Does as much setup as possible before the guest is paused, to shorten the pause in the last
      * step.
      */
     private void prepare() throws IOException {
@@ -144,13 +144,13 @@ public final class LockstepSync {
     }
 
     /**
-     * Switches to lockstep. The guest is paused, so it neither writes to its disks nor sends
-     * packets.
+     * Switches to lockstep. The memory copy has left the guest paused, so it neither writes to its
+     * disks nor sends packets.
      */
     private void enterLockstep() {
         context.reportProgress(SyncStage.LOCKSTEP, 0);
-        // Activate the filters first, because client packets that arrive before then never reach
-        // the secondary.
+        // Activate the filters first, because client packets reach the secondary only while the
+        // filters are active.
         nicFilters.activate();
         diskSync.removeBitmaps();
         diskSync.finish();

@@ -21,9 +21,9 @@ import java.util.List;
  * replication. The guest is never paused. {@link PrimaryDetacher#detach} undoes a partial sync. All
  * methods block.
  *
- * <p>The copy jobs keep running until the guest has switched to QEMU's quorum block driver, which
- * writes to both copies. The mirror therefore briefly receives each write twice, but never misses a
- * write.
+ * <p>During the sync, the copy jobs send the guest's writes to the mirror. Afterward, QEMU's quorum
+ * block driver sends them. The two phases overlap briefly, so the mirror may receive a write twice
+ * but never misses one.
  */
 public final class MirrorSync {
     private final QemuSettings settings;
@@ -65,6 +65,10 @@ public final class MirrorSync {
                                         node, manifest, diskIndex, mirrorEpoch, mirrorAddress));
     }
 
+    /**
+     * Runs the sync and returns the duration of each step. Dirty bitmaps on QEMU's quorum block
+     * device track recent writes for a later resync.
+     */
     public List<Timing> run() {
         var timer = new LapTimer();
         var progress =

@@ -15,23 +15,28 @@ import org.slf4j.LoggerFactory;
 /**
  * Handles QEMU's events for a {@link PairMember}, and decides whether an I/O error was caused by
  * the peer or by a local disk.
+ *
+ * <p>A primary is in stage {@code RAISING} while it syncs its peer, and in stage {@code LEADING}
+ * during lockstep. If a primary's local disk fails, its guest can continue on the mirror's disks.
+ * This is called borrowing.
  */
 public final class PairEventHandler implements PairListener {
     private static final Logger log = LoggerFactory.getLogger(PairEventHandler.class);
 
     private final PairMember member;
     private final PeerLossHandler peerLossHandler;
+    /** Releases the TCP segments that QEMU's filter-rewriter queued while the guest was paused. */
     private final RewriterFlusher rewriterFlusher;
 
     /**
      * QEMU throttles error events: for each block node, it reports only the last error within this
-     * interval. A failed write between two failed reads is therefore never reported.
+     * interval. A later read error can therefore hide a write error.
      */
     private static final Duration ERROR_THROTTLE_INTERVAL = Duration.ofSeconds(1);
 
     private static final Duration MIN_RETRY_INTERVAL = Duration.ofSeconds(10);
 
-    /** Until this time, QEMU may suppress errors of the peer's disk. */
+    /** Until this time, QEMU may suppress error events for the peer's disk. */
     private volatile long throttledUntilNanos = System.nanoTime();
 
     private volatile long nextRetryNanos = System.nanoTime();
@@ -80,6 +85,10 @@ public final class PairEventHandler implements PairListener {
         }
     }
 
+    /**
+     * Handles an error of one disk copy, as reported by QEMU's quorum driver. The local copy's
+     * block node has the prefix {@code own}.
+     */
     private void onQuorumChildError(JsonNode data) {
         var state = member.state();
         var blockNode = data.path("node-name").asText();
@@ -105,9 +114,9 @@ public final class PairEventHandler implements PairListener {
     }
 
     /**
-     * Handles an I/O error that paused the guest before this node process connected to QEMU. A
-     * guest that uses a mirror is resumed, so that the failing disk reports its error again. An
-     * interrupted sync needs no action, because its cleanup resumes the guest.
+     * Handles an I/O error that paused the guest before this node process connected to QEMU. If the
+     * VM has a mirror, this method resumes the guest to make the failing disk report the error
+     * again. If a sync was in progress, the cleanup of that sync resumes the guest instead.
      */
     @Override
     public boolean tryHandleMissedIoError() {
@@ -127,8 +136,8 @@ public final class PairEventHandler implements PairListener {
     }
 
     /**
-     * Handles a write that failed on either disk copy. A preceding QUORUM_REPORT_BAD event has
-     * identified which copy failed.
+     * Handles an I/O error on either disk copy. A preceding QUORUM_REPORT_BAD event has usually
+     * identified the copy, but QEMU may have throttled that event.
      */
     @Override
     public boolean tryHandleIoError() {
@@ -153,9 +162,9 @@ public final class PairEventHandler implements PairListener {
     }
 
     /**
-     * Schedules a retry and returns true if QEMU may have suppressed a write error of the peer's
-     * disk. The guest is resumed once the throttle interval ends. Retries are rate-limited, because
-     * the local disk may be at fault after all.
+     * Schedules a retry if QEMU may have suppressed a write error of the peer's disk, and returns
+     * whether a retry was scheduled. The retry resumes the guest when the throttle interval ends.
+     * Retries are rate-limited, so that an error of the local disk does not cause endless retries.
      */
     private boolean tryRetryAfterThrottle() {
         long now = System.nanoTime();

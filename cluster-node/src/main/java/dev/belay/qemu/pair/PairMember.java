@@ -36,19 +36,26 @@ import org.slf4j.LoggerFactory;
 /**
  * This server's side of a pair. A pair consists of two replicas (processes of one VM on different
  * servers) that are linked for lockstep, disk mirroring or migration. This class tracks the local
- * replica's role and disks until the pair is dissolved. The stage RAISING is the initial sync;
- * LEADING and FOLLOWING are the two sides of lockstep.
+ * replica's role and disks until the pair is dissolved.
+ *
+ * <p>The stage RAISING is the initial sync, and LEADING and FOLLOWING are the two sides of
+ * lockstep. A primary can also enter MOVED, once it has migrated its guest, or BORROWING, in which
+ * the guest runs on the mirror's disks only.
  *
  * <pre>
  *  primary    RAISING --synced--> LEADING, or MIRRORED ---+
- *  secondary  PREPARED --synced--> FOLLOWING -------------+--leave()--> dissolved
+ *  secondary  PREPARED --synced--> FOLLOWING -------------+--> dissolved
  *  mirror     MIRRORING ----------------------------------+
  * </pre>
+ *
  */
 public final class PairMember {
     private static final Logger log = LoggerFactory.getLogger(PairMember.class);
 
-    /** The cluster node that coordinates the VM normally polls this member every second. */
+    /**
+     * The timeout for contact from the node that coordinates the VM. That node normally polls this
+     * member every second.
+     */
     private static final Duration COORDINATOR_TIMEOUT = Duration.ofSeconds(5);
 
     private final Replica replica;
@@ -74,7 +81,6 @@ public final class PairMember {
      */
     private final Object transitionLock = new Object();
 
-    /** When whoever decides about it was heard last. */
     private volatile TimeMark lastCoordinatorContact = TimeMark.now();
 
     public PairMember(
@@ -116,6 +122,7 @@ public final class PairMember {
         return state;
     }
 
+    /** Returns the logic by which each member lets its peer keep running without a lease. */
     public PairVouching vouching() {
         return vouching;
     }
@@ -132,6 +139,7 @@ public final class PairMember {
         return takeover;
     }
 
+    /** Returns the filter that holds back the guest's IPv6 packets until the next checkpoint. */
     public Ipv6HoldFilter ipv6HoldFilter() {
         return ipv6HoldFilter;
     }
@@ -169,16 +177,16 @@ public final class PairMember {
 
     private void markDisksSynced() throws IOException {
         diskCopies.markSynced(replica.replicaId().vm(), replica.replicaId().epoch());
-        // Stop serving checksums to the primary, but only on the first call. During a later call, a
-        // disk verification may be using them.
+        // Only the first call stops offering checksums to the primary. By the time of a later call,
+        // checksums may be on offer again for a disk verification.
         if (!syncCompleted.isDone()) {
             ChecksumProvider.stopOfferingChecksums(replica);
         }
     }
 
     /**
-     * Returns a future that completes when this secondary is in lockstep and its disk copies are
-     * durably marked as synced. May be called from any thread.
+     * Returns a future that completes when the local disk copies are durably marked as synced. A
+     * lockstep secondary is in lockstep by then. May be called from any thread.
      */
     public CompletionStage<Void> whenInSync() {
         return syncCompleted.copy();
@@ -216,9 +224,9 @@ public final class PairMember {
     }
 
     /**
-     * Arranges for a lockstep primary's output to be blocked when this process exits, because the
-     * secondary then takes over. Otherwise the old primary would keep sending ARP packets, which
-     * lockstep does not hold back, and so attract client traffic (safety.md 23).
+     * Arranges for a lockstep primary's network output to be blocked when this JVM exits, because
+     * the secondary then takes over. Lockstep does not hold back ARP packets, so an unblocked
+     * primary would keep attracting client traffic (safety.md 23).
      */
     private void blockOutputAtExitIfLeading() {
         synchronized (transitionLock) {
@@ -233,7 +241,6 @@ public final class PairMember {
         log.info("{} entered stage {} with {}", replica.replicaId(), stage, state.peer());
     }
 
-    /** Persists the new state and then applies it. */
     void setState(PairState newState) throws IOException {
         newState.write(replica.files());
         state = newState;
@@ -256,8 +263,8 @@ public final class PairMember {
      */
     public void completeSync(PairState.Stage stage) throws IOException {
         if (stage != PairState.Stage.MOVED) {
-            // Belay saves the TPM state even while the guest is paused, so the peer may have missed
-            // a save during the sync.
+            // Save the TPM state again, because the peer may have missed a save during the sync.
+            // Saves can happen even while the guest is paused.
             replica.tpmSaver().forceSave();
         }
         transitionTo(stage);
@@ -269,7 +276,6 @@ public final class PairMember {
         lastCoordinatorContact = TimeMark.now();
     }
 
-    /** Throws if the VM's coordinator has not been in contact recently. */
     public void checkCoordinatorContact() {
         if (lastCoordinatorContact.isOlderThan(COORDINATOR_TIMEOUT)) {
             throw new HypervisorException(
@@ -294,7 +300,6 @@ public final class PairMember {
         }
     }
 
-    /** Leaves the pair and turns the replica into a standalone replica. */
     public void becomeStandalone() throws IOException {
         beginLeavingPair();
         if (!state.isSecondary() && state.secondaryAddress().purpose() == PairPurpose.LOCKSTEP) {
@@ -305,8 +310,8 @@ public final class PairMember {
     }
 
     /**
-     * Returns whether the replica is still within its restart grace period. The previous node
-     * process granted this extra time before it restarted.
+     * Returns whether the replica is within its restart grace period. The previous node process
+     * granted this period so that the guest keeps running while the node restarts.
      */
     public boolean isKeptAliveForRestart() {
         return state.keepAliveDeadline() > BootClock.nanos();
@@ -347,7 +352,6 @@ public final class PairMember {
         setState(new PairState(state.stage(), state.peer(), address));
     }
 
-    /** Returns whether the guest runs on its mirror's disks only. */
     public boolean isBorrowingMirrorDisks() {
         return state.stage() == PairState.Stage.BORROWING;
     }

@@ -22,14 +22,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Monitors a {@link PairMember}: whether its QEMU responds, whether it has entered lockstep, and
- * whether its connections to the peer are still open.
+ * Monitors this server's side of a replicated VM: whether its QEMU responds, whether it has entered
+ * lockstep, and whether its connections to the peer are open. In lockstep, the primary is "leading"
+ * and the secondary is "following". A primary "borrows" its mirror's disks when it runs on them
+ * instead of its local disks.
  */
 final class PairMonitor {
     private static final Logger log = LoggerFactory.getLogger(PairMonitor.class);
     private static final Duration PING_INTERVAL = Duration.ofMillis(250);
 
-    /** A new ping is sent after this timeout. A hang is detected much earlier. */
+    /**
+     * How long to wait before an unanswered ping is replaced by a new ping. This value does not
+     * affect hang detection, which uses the much shorter hang timeout.
+     */
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(30);
 
     private final PairMember member;
@@ -94,8 +99,9 @@ final class PairMonitor {
             if (client == null || !client.isOpen()) {
                 continue;
             }
-            // Count polls instead of elapsed time, so that a stall of the whole server is not
-            // mistaken for a hung QEMU. Polls do not count while the watchdog has paused QEMU.
+            // Count polls instead of elapsed time. A stall of the whole server also stops the
+            // polls, and so is not mistaken for a hung QEMU. Polls do not count while the watchdog
+            // has paused QEMU.
             pollsWithoutReply =
                     pingPending.get() && !member.replica().watchdogs().isPaused()
                             ? pollsWithoutReply + 1
@@ -238,6 +244,11 @@ final class PairMonitor {
                                 () -> member.peerLossHandler().isPeerLost() || member.peerLossHandler().isLeavingPair()));
     }
 
+    /**
+     * Handles QEMU's reply to a status query. Until lockstep begins, the reply is the migration
+     * status. After that, the reply lists QEMU's character devices, including the sockets that
+     * carry guest packets to and from the peer.
+     */
     void onStatusReply(boolean awaitingLockstep, @Nullable JsonNode reply) throws IOException {
         if (reply == null) {
             return;

@@ -39,7 +39,7 @@ public final class PairVouching {
 
     /**
      * Claims the task of calling {@link #recordCommit}. Returns false if the call is not needed or
-     * another caller has claimed it. A caller that gets true must finally call {@link
+     * another caller has claimed it. After a successful claim, always call {@link
      * #endRecordingCommit}.
      */
     public boolean tryBeginRecordingCommit(ReplicaId peer) {
@@ -66,8 +66,8 @@ public final class PairVouching {
     }
 
     /**
-     * Returns whether lockstep is intact and committed, and this member could currently continue
-     * without its peer.
+     * Returns whether lockstep is intact and committed, and the local replica could currently
+     * continue without its peer.
      */
     public boolean canVouchFor(ReplicaId peer) {
         var state = member.state();
@@ -93,21 +93,21 @@ public final class PairVouching {
     }
 
     /**
-     * Extends the watchdog deadline beyond the time vouched for by the peer, so that the replica
-     * keeps running while the node process restarts. This method blocks.
+     * Keeps the replica running while the node process restarts. To do so, this method extends the
+     * watchdog deadline beyond the time that the peer has vouched for. This method blocks.
      *
-     * <p>The cluster never takes lease expiry as proof that a lockstep replica has terminated
-     * (safety.md 14, 22). It waits for any vouching to expire instead, and that wait must be longer
-     * than the extension. The guest's output is still blocked when its lease expires (safety.md
-     * 10).
+     * <p>The extension is safe because the cluster never takes lease expiry as proof that a
+     * lockstep replica has terminated (safety.md 14, 22). The extension must be shorter than the
+     * time that the cluster waits for vouched deadlines to pass. The guest's network output is
+     * still blocked when the lease expires (safety.md 10).
      */
     public void keepAliveForRestart(Duration extension) throws IOException {
         var qmp = member.replica().qmp();
         if (qmp == null) {
             return;
         }
-        // Recheck the connections to the peer, which may have continued alone while QEMU and this
-        // process were both paused.
+        // Recheck the connections to the peer. If the local QEMU and this process were both paused,
+        // the peer may have continued alone in the meantime.
         monitor.onStatusReply(false, Await.result(qmp.execute("query-chardev", QMP_TIMEOUT)));
         member.runUnlessLeavingPair(() -> {
             long vouchedDeadline = vouchedUntil;

@@ -16,9 +16,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks whether a {@link PairMember} has lost its peer, the VM's replica on the other server. At
- * the first sign of a loss, this class reports it. In lockstep, it also blocks a primary's output
- * or prepares a secondary to take over. Losses are ignored once the member is leaving the pair.
+ * Tracks whether a {@link PairMember} has lost its peer, and reports the first sign of a loss. The
+ * peer is the VM's replica on the other server.
+ *
+ * <p>In lockstep, a primary that loses its peer has its network output blocked. A secondary that
+ * loses its peer prepares to take over. Losses are ignored once the member is leaving the pair.
  */
 public final class PeerLossHandler {
     private static final Logger log = LoggerFactory.getLogger(PeerLossHandler.class);
@@ -26,7 +28,7 @@ public final class PeerLossHandler {
     /** A healthy disk responds much faster, even when busy. */
     private static final Duration WRITE_PROBE_TIMEOUT = Duration.ofMillis(250);
 
-    /** Chosen so that the probes together outlast the time needed to detect a dead primary. */
+    /** The probes together must take longer than the detection of a dead primary. */
     private static final int MAX_WRITE_PROBES = 6;
 
     private final PairMember member;
@@ -44,7 +46,8 @@ public final class PeerLossHandler {
     private boolean peerLost;
 
     /**
-     * The reason why the current sync must fail. A loss during a sync is not reported as an event.
+     * The reason why the current sync must fail. A loss during the sync is recorded here instead of
+     * being reported as an event.
      */
     private @Nullable String syncFailure;
 
@@ -84,9 +87,8 @@ public final class PeerLossHandler {
     }
 
     /**
-     * Marks the member as leaving.
-     *
-     * @param action runs before other threads can observe the change
+     * Marks the member as leaving, and runs the action before other threads can observe that
+     * change.
      */
     synchronized void leavePair(Runnable action) {
         leavingPair = true;
@@ -106,7 +108,8 @@ public final class PeerLossHandler {
 
     /**
      * Handles an I/O error by aborting any sync in progress. Returns true if the peer is lost or a
-     * sync has failed. The pair is then dissolved anyway, after which the guest retries its write.
+     * sync has failed. In those cases the error needs no further handling: the pair will be
+     * dissolved, and the guest will then retry its write.
      */
     synchronized boolean tryHandleIoErrorByUnpairing() {
         if (!member.state().hasCompletedSync() && syncFailure == null) {
@@ -139,7 +142,10 @@ public final class PeerLossHandler {
         }
     }
 
-    /** Writes the marker without fsync, because QEMU does not survive a machine crash either. */
+    /**
+     * Records the loss on a lockstep primary (stage {@code LEADING}). The marker needs no fsync,
+     * because QEMU would not survive a machine crash either.
+     */
     private void writePeerLostMarker() {
         if (member.state().stage() != PairState.Stage.LEADING) {
             return;
@@ -201,10 +207,11 @@ public final class PeerLossHandler {
     }
 
     /**
-     * Delays a secondary's report while its disk is not writable, because a local disk failure has
-     * the same symptoms as a lost primary. The replica that reports first continues alone
-     * (safety.md 7), so the delay gives priority to a healthy primary. If the broken secondary were
-     * selected instead, the guest would have to restart.
+     * Delays a secondary's report of a lost primary for a limited time if the secondary's disk is
+     * not writable. A failure of that disk has the same symptoms as a lost primary, so the primary
+     * may still be healthy. The replica whose claim is committed first continues alone (safety.md
+     * 7). The delay lets a healthy primary win. If the broken secondary won, the guest would have
+     * to restart.
      */
     private void reportWhenDiskIsWritable(ReplicaEvent event) {
         int attempts = 0;

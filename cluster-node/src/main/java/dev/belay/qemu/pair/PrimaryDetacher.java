@@ -27,14 +27,14 @@ import java.util.stream.Stream;
 
 /**
  * Detaches a primary from its peer on another server, so that the guest continues alone. The peer
- * is either a lockstep secondary or a disk mirror. All methods block.
+ * is a lockstep secondary, a disk mirror or a migration target. All methods block.
  */
 public final class PrimaryDetacher {
     private static final Duration JOB_END_TIMEOUT = Duration.ofSeconds(15);
     private static final Duration RESUME_TIMEOUT = Duration.ofSeconds(15);
     private static final Duration AUTO_RESUME_WAIT = Duration.ofMillis(300);
 
-    /** The statuses from which QEMU does not resume a guest automatically. */
+    /** QEMU does not resume a guest automatically from these states. */
     private static final Set<String> PAUSED_RUN_STATES = Set.of("io-error", "paused", "postmigrate");
 
     private final PairQmp qmp;
@@ -62,9 +62,8 @@ public final class PrimaryDetacher {
     /**
      * Turns the primary into a standalone running replica. This works both in lockstep and at any
      * point during a sync, and can be retried after a failure.
-     *
-     * @param unblockOutput unblocks the guest's network output. It runs before QEMU releases the
-     *     packets that were waiting to be compared.
+     * @param unblockOutput unblocks the guest's network output. This step runs before QEMU releases
+     * the guest's buffered packets.
      */
     public void detach(LapTimer laps, Await.Step unblockOutput) throws IOException {
         // Close the peer's connections first, because QEMU's main loop may block on a hung
@@ -97,7 +96,8 @@ public final class PrimaryDetacher {
         laps.lap("resumed the guest without lockstep");
         for (var diskIndex = 0; diskIndex < diskCount; diskIndex++) {
             qmp.deleteBlockNodes(PairQemuArguments.primaryNodeNames(diskIndex, peerEpoch));
-            // An aborted sync leaves this bitmap behind. The next sync compares the disks again.
+            // Remove the bitmap of differing blocks that an aborted sync leaves behind. The next
+            // sync does not need it, because that sync compares the disks again.
             qmp.tryRun(
                     "block-dirty-bitmap-remove",
                     PairQmp.bitmapRef(
@@ -116,9 +116,9 @@ public final class PrimaryDetacher {
     }
 
     /**
-     * Pauses the guest to drain its writes, and then cancels the sync jobs. If a mirror job ends
-     * while a write is waiting for it, QEMU 11.1 corrupts its memory: the write updates the job's
-     * freed bitmap.
+     * Pauses the guest to drain its writes, and then cancels the sync jobs. The pause avoids a
+     * use-after-free in QEMU 11.1: if a mirror job ends while a write is waiting for it, the write
+     * updates the job's freed bitmap.
      */
     private void cancelSyncJobs() {
         var jobs = qmp.blockJobs().keySet();
@@ -155,6 +155,11 @@ public final class PrimaryDetacher {
         qmp.tryRun("job-dismiss", QmpClient.arguments().put("id", jobId), PairQmp.DEFAULT_TIMEOUT);
     }
 
+    /**
+     * Switches a disk from QEMU's quorum block node, which writes to both servers, to the local
+     * copy. The writes that the peer may have missed are collected in a dirty bitmap for the next
+     * sync.
+     */
     private void removeQuorumNode(int diskIndex) {
         var nodes = qmp.blockNodes();
         var localNode = QemuCommand.localCopyName(diskIndex, localEpoch);
@@ -181,8 +186,8 @@ public final class PrimaryDetacher {
             qmp.switchDiskTo(diskIndex, localNode);
         }
         if (hasBitmaps && qmp.bitmaps(localNode).contains(missedWritesBitmap)) {
-            // Merge again. A write that was reported as failed after the first merge has still
-            // changed the local disk, and might never be retried.
+            // Merge again. A write that failed after the first merge may have changed the local
+            // disk anyway, and might never be retried.
             qmp.mergeBitmaps(quorumNode, resyncBitmaps, localNode, missedWritesBitmap);
         }
     }
@@ -194,7 +199,10 @@ public final class PrimaryDetacher {
         }
     }
 
-    /** Waits until the guest runs. QEMU resumes it automatically unless a write has failed. */
+    /**
+     * Waits until the guest runs. Resumes the guest explicitly if QEMU has left it paused, for
+     * example after a failed write.
+     */
     private void ensureGuestResumes() {
         var start = TimeMark.now();
         var resumed =
@@ -216,8 +224,8 @@ public final class PrimaryDetacher {
     }
 
     /**
-     * Returns whether the guest has run again. A panic or shutdown counts too, and is reported
-     * elsewhere.
+     * Returns whether the guest has resumed. A guest that has since panicked or shut down counts as
+     * resumed, because other code reports those states.
      */
     private static boolean hasResumed(String runState) {
         return Set.of("running", "guest-panicked", "shutdown").contains(runState);

@@ -16,13 +16,14 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the writes that the peer (a mirror or lockstep secondary) could lose in a power cut
- * (safety.md 28).
+ * (safety.md 28). All methods block.
  *
- * <p>Every completed write is recorded in two bitmaps on QEMU's quorum block node, which writes to
- * both servers. After each flush of the peer's disk, the older bitmap is cleared. The other bitmap
- * was last cleared before the flush began, so it still covers every write that may not be durable
- * on the peer. {@link FlushCounter} detects a peer that has lost flushed writes too. All methods
- * block.
+ * <p>QEMU's quorum block node sends each write to both servers. Two bitmaps on that node record
+ * every completed write. After each flush of the peer's disk, the older bitmap is cleared. Only
+ * writes that completed after the flush began can still be lost. The newer bitmap covers those
+ * writes, because it was already recording when the flush began.
+ *
+ * <p>A peer can also lose writes that it has flushed. {@link FlushCounter} detects that case.
  */
 final class RollingBitmaps {
     private static final Logger log = LoggerFactory.getLogger(RollingBitmaps.class);
@@ -50,8 +51,8 @@ final class RollingBitmaps {
     }
 
     /**
-     * Periodically flushes the peer and clears a bitmap until the pair ends. Run this on a single
-     * thread per primary.
+     * Periodically flushes the peer's disks and clears a bitmap, until the pair ends or the primary
+     * switches from its own disks to the mirror's. Run this on a single thread per primary.
      */
     static void rollPeriodically(PairMember member, Duration interval) {
         while (Await.sleepMillis(interval.toMillis())
@@ -65,20 +66,26 @@ final class RollingBitmaps {
                     }
                 }
             } catch (IOException | RuntimeException e) {
-                // This is safe, because the bitmaps just keep growing. A lost peer is detected
-                // elsewhere.
+                // Ignoring the failure is safe, because the bitmaps just keep growing. A lost peer
+                // is detected elsewhere.
                 log.debug("{} could not flush its peer's disks", member.replica().replicaId(), e);
             }
         }
     }
 
+    /**
+     * Flushes the peer's disk and clears the older bitmap. The older bitmap is recognized by having
+     * more dirty bytes.
+     */
     private static void roll(PairMember member, int diskIndex) throws IOException {
         var qmp = member.qmp();
         var quorumNode = PairQemuArguments.quorumNodeName(diskIndex, member.state().peer().epoch());
         var dirtyBytes = qmp.dirtyBytes(quorumNode);
         if (!dirtyBytes.keySet().containsAll(BITMAP_NAMES)) {
-            // This pair was started by Belay 0.2.0, which created no bitmaps. Tracking is complete
-            // only after a flush, so the second bitmap is added then to record that fact.
+            // This pair was started by Belay 0.2.0, which did not create these bitmaps. The first
+            // bitmap, added here, misses all earlier writes. Tracking counts as complete once both
+            // bitmaps exist, so add the second bitmap only after the peer has flushed the earlier
+            // writes.
             qmp.addBitmap(quorumNode, BITMAP_NAMES.getFirst());
             if (tryFlushPeer(member, diskIndex)) {
                 qmp.addBitmap(quorumNode, BITMAP_NAMES.getLast());
@@ -102,8 +109,8 @@ final class RollingBitmaps {
         try (var peer = member.openPeerDisk(diskIndex)) {
             peer.flush();
         } catch (NbdClient.DiskErrorException e) {
-            // Report the loss here. Linux returns a writeback error only once, so the guest's next
-            // flush may succeed despite the lost writes.
+            // Treat the peer as lost right away. Linux returns a writeback error only once, so the
+            // guest's next flush may succeed although writes are missing.
             member.peerLossHandler().onPeerLost("a flush of its disk failed");
             throw e;
         }

@@ -29,7 +29,8 @@ import org.slf4j.LoggerFactory;
 /**
  * An asynchronous QMP (QEMU Machine Protocol) connection to QEMU or its storage daemon. Replies are
  * matched by ID, and events are passed to the listener as they arrive. Out-of-band commands are
- * enabled on connect, because no other command gets a reply while QEMU's main loop is blocked.
+ * enabled on connect. They are the only commands that get a reply while QEMU's main loop is
+ * blocked.
  */
 public final class QmpClient implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(QmpClient.class);
@@ -37,8 +38,8 @@ public final class QmpClient implements AutoCloseable {
     private static final long CONNECT_RETRY_MILLIS = 5;
 
     /**
-     * Keeps pending commands within the socket's buffer, so that a hung QEMU cannot block the
-     * sender.
+     * Ensures that all pending commands fit in the socket's buffer, so that a hung QEMU cannot
+     * block the sender.
      */
     private static final int MAX_PENDING_COMMANDS = 64;
 
@@ -64,7 +65,7 @@ public final class QmpClient implements AutoCloseable {
 
     /**
      * Connects and negotiates capabilities. Retries until the timeout, because a newly started
-     * server may not be listening yet.
+     * process may not be listening yet.
      */
     public static CompletionStage<QmpClient> connect(
             Path socket, Duration timeout, QmpListener listener, QmpRecorder recorder) {
@@ -321,6 +322,10 @@ public final class QmpClient implements AutoCloseable {
         return text.length() <= 120 ? text : text.substring(0, 120) + "…";
     }
 
+    /**
+     * Closes the socket and fails all pending commands. The listener is notified only if the
+     * handshake had succeeded.
+     */
     private void disconnect(String reason) {
         if (!closed.compareAndSet(false, true)) {
             return;

@@ -24,9 +24,7 @@ public final class QmpLineReader {
     }
 
     /**
-     * Creates a reader.
-     *
-     * @param maxLineBytes the maximum line length, which may be exceeded by up to one read buffer
+     * Creates a reader whose limit is approximate: a line may exceed it by up to one read buffer.
      */
     public QmpLineReader(ReadableByteChannel channel, int maxLineBytes) {
         this.channel = channel;

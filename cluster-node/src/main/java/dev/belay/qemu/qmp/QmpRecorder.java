@@ -13,11 +13,6 @@ public interface QmpRecorder {
     /** If this environment variable is set to a directory, all sessions are recorded there. */
     String DIRECTORY_VARIABLE = "BELAY_QMP_RECORD";
 
-    /**
-     * Records a line.
-     *
-     * @param isSent true if the client sent the line, false if the server did
-     */
     void recordLine(boolean isSent, String json);
 
     /**

@@ -27,9 +27,9 @@ public final class BootIndexes {
     }
 
     /**
-     * Restores the regular boot order after a CD drive was put first for a single boot. QEMU passes
-     * the order to the firmware only at a reset, so this call does not affect that boot, even if
-     * the guest has not run yet.
+     * Restores the regular boot order after a CD drive was put first for a one-time boot. This
+     * method can be called before the guest has booted from the CD, because QEMU passes the new
+     * order to the firmware only at the next reset.
      */
     public static void restoreRegularOrderAtNextReset(VmSpec spec, QmpClient qmp, Duration timeout) {
         oneTimeBootDrive(spec)
@@ -53,6 +53,10 @@ public final class BootIndexes {
                 + (oneTimeBootDrive(spec).isPresent() ? 1 : 0);
     }
 
+    /**
+     * Returns the CD drive for a one-time boot. A VM that boots a kernel directly ({@code
+     * spec.boot()}) has none.
+     */
     private static Optional<Slots.Device> oneTimeBootDrive(VmSpec spec) {
         return Slots.cdroms(spec)
                 .filter(drive ->

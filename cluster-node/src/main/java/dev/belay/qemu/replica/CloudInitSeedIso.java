@@ -37,7 +37,6 @@ public final class CloudInitSeedIso {
 
     private CloudInitSeedIso() {}
 
-    /** Writes the ISO to the replica's directory, if the VM uses cloud-init. */
     public static void writeIfConfigured(Replica replica) throws IOException {
         var spec = replica.spec();
         if (spec.cloudInit().isPresent()) {
@@ -49,16 +48,17 @@ public final class CloudInitSeedIso {
         var vm = spec.name();
         var cloudInit = spec.cloudInit().orElseThrow();
         var network = spec.cloudNetwork();
-        // cloud-init expects YAML, of which JSON is a subset.
+        // cloud-init expects YAML, of which JSON is a subset. QmpClient is used here only to create
+        // an empty JSON object.
         var metadata =
                 QmpClient.arguments().put("instance-id", cloudInit.instanceId().orElse(vm.value()));
         metadata.put("local-hostname", cloudInit.hostname().orElse(vm.value()));
         cloudInit.sshKeys().forEach(metadata.putArray("public-keys")::add);
         var files = new TreeMap<String, byte[]>();
         files.put("META-DATA", utf8(metadata.toString()));
-        // The "{}" avoids a cloud-init warning about empty user data. It is omitted for older VMs
-        // (CloudNetwork.NONE), whose ISO must match the ISO that Belay 0.2.0 builds on another
-        // server.
+        // The "{}" avoids a cloud-init warning about empty user data. It is omitted for a VM
+        // without network settings, because such a VM may be replicated to a server that runs Belay
+        // 0.2.0. That version writes no "{}", and the ISO must be identical on both servers.
         files.put(
                 "USER-DATA",
                 utf8(

@@ -10,12 +10,13 @@ import java.util.List;
 
 /**
  * Builds the QEMU block nodes that open a disk's file. Normally the storage daemon opens the file.
- * If the disk has the {@code fastPath} option, QEMU opens it directly.
+ * If the disk has the {@code fastPath} option, QEMU opens the file directly.
  *
- * <p>A mirrored fast-path disk has the raw format, so both processes can keep it open. The daemon
- * then holds the file lock and writes any data that is copied from another server. Other writable
- * fast-path disks are handed over: the daemon closes the file, and QEMU takes the lock (safety.md
- * 21).
+ * <p>The daemon hands a writable, unmirrored fast-path disk over to QEMU: the daemon closes the
+ * file, and QEMU takes the file lock (safety.md 21).
+ *
+ * <p>A mirrored fast-path disk stays open in both processes. This is safe because the file is a raw
+ * image. The daemon holds the lock and writes any data that is copied from another server.
  */
 public final class DiskNodes {
     private DiskNodes() {}
@@ -25,7 +26,10 @@ public final class DiskNodes {
         return disk.fastPath() && disk.kind() != DiskKind.MIRRORED && !disk.readOnly();
     }
 
-    /** Returns the storage daemon's block nodes, children before parents. */
+    /**
+     * Returns the storage daemon's block nodes, children before parents. The top node, {@code
+     * leg<index>}, represents this server's copy of the disk.
+     */
     static List<ObjectNode> forStorageDaemon(DiskSpec disk, int index, Path path) {
         return List.of(
                 fileNode(disk, "file" + index, path),
@@ -65,7 +69,8 @@ public final class DiskNodes {
 
     /**
      * Returns a filter node whose only purpose is to make the file lock exclusive. NBD exports and
-     * the raw driver allow other writers, so two servers could otherwise lock the same file.
+     * the raw driver take locks that allow other writers. Without this node, two servers could lock
+     * the same file.
      */
     private static ObjectNode exclusiveLockNode(DiskSpec disk, int index) {
         var node = blockNode(disk, "blkdebug", "lock" + index);

@@ -29,12 +29,12 @@ record GuestAddressChannel(ByteArrayInputStream json) implements DataChannel {
     private static final int MAX_ADDRESSES_PER_NIC = 32;
 
     /**
-     * This expires before the API client's timeout, so the user sees an error about the agent
+     * This timeout is shorter than the API client's, so the user sees an error about the agent
      * instead of a generic timeout.
      */
     private static final Duration AGENT_TIMEOUT = Duration.ofSeconds(3);
 
-    /** Queries the guest agent. This method blocks. */
+    /** This method blocks. */
     static GuestAddressChannel query(Replica replica) {
         var spec = replica.spec();
         if (!spec.guestAgent()) {
@@ -75,7 +75,7 @@ record GuestAddressChannel(ByteArrayInputStream json) implements DataChannel {
                                     .asText()
                                     .equalsIgnoreCase(nic.mac()))
                     .flatMap(guestInterface -> guestInterface.path("ip-addresses").valueStream())
-                    // Windows appends the interface index to some addresses.
+                    // Strip the interface index that Windows appends to some addresses.
                     .map(entry -> entry.path("ip-address").asText().replaceFirst("%.*", ""))
                     .filter(address -> ADDRESS.matcher(address).matches())
                     .limit(MAX_ADDRESSES_PER_NIC)

@@ -24,7 +24,10 @@ public final class GuestChannelFactory {
         this.pauseTracker = pauseTracker;
     }
 
-    /** Opens a channel to the endpoint. This method blocks briefly. */
+    /**
+     * Opens a channel to the endpoint. {@code FILES} freezes the guest's file systems, and {@code
+     * PICTURE} takes a screenshot. This method blocks briefly.
+     */
     public DataChannel open(GuestEndpoint endpoint) throws IOException {
         var files = replica.files();
         return switch (endpoint) {

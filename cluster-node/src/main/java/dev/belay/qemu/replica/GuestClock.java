@@ -27,15 +27,15 @@ final class GuestClock {
 
     /**
      * Corrections fail until the guest has started its agent. The backoff stays short so that the
-     * clock is corrected soon afterward.
+     * clock is corrected soon after the agent starts.
      */
     private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
     private static final Duration MIN_REPORTED_LAG = Duration.ofSeconds(1);
 
     /**
-     * This is below the five minutes of clock skew that Kerberos tolerates. An error caused by a
-     * wrong time zone is always larger.
+     * The limit is small enough to catch any time zone error. It is also below the five minutes of
+     * skew that Kerberos tolerates.
      */
     private static final Duration MAX_WINDOWS_CLOCK_AHEAD = Duration.ofMinutes(4);
 
@@ -100,8 +100,8 @@ final class GuestClock {
     }
 
     /**
-     * Discards the measured lag while the active guest is on another server. That server corrects
-     * the clock until this server takes over.
+     * Discards the measured lag. Called while the active guest is on another server, which then
+     * corrects the clock.
      */
     synchronized void markLagUnknown() {
         lagUnknown = true;
@@ -124,8 +124,8 @@ final class GuestClock {
                 if (replica.isFreezeInProgress()) {
                     return true;
                 }
-                // No freeze is in progress on this server. The freeze is left over from a Belay
-                // crash or from before a migration.
+                // This server did not request the freeze, so it is left over from a Belay crash or
+                // from before a migration.
                 agent.thaw();
                 log.warn("{}: thawed file systems that had been left frozen", replica.replicaId());
             }
@@ -147,9 +147,10 @@ final class GuestClock {
     }
 
     /**
-     * Returns true if the clock should be set. A clock that is ahead is normally left alone,
-     * because the guest must have another time source. However, a Windows guest that is far ahead
-     * has read its hardware clock in the wrong time zone.
+     * Returns whether to set the guest's clock. A clock that is behind is always set. A clock that
+     * is ahead is left alone, because it indicates that the guest has its own time source. The
+     * exception is a Windows clock that is far ahead: Windows has then read the hardware clock in
+     * the wrong time zone.
      */
     static boolean needsCorrection(GuestOs os, Instant guestTime, Instant now) {
         return guestTime.isBefore(now)

@@ -66,14 +66,15 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
     public GuestCpu withProbedCapabilities(QemuSettings settings) {
         boolean isKvm = accelerator.equals("kvm");
         var flags = new ArrayList<>(identity.flags());
-        // Assume Hyper-V support unless QEMU explicitly rejects it, because a wrong "unsupported"
-        // would keep VMs off this server. Emulation accepts the flags and ignores them.
+        // Assume Hyper-V support unless QEMU explicitly rejects it, because a false negative would
+        // keep VMs off this server. Without KVM, QEMU accepts the flags and ignores them.
         if (!isKvm || !qemuRejectsHyperV(settings)) {
             flags.addAll(CpuFlags.HYPER_V);
         }
-        // Probe with half the host's TSC frequency, because KVM can emulate a higher frequency even
-        // without scaling. A configured frequency rules out scaling, because QEMU then rejects
-        // guests that use another frequency.
+        // Test TSC scaling by requesting half the host's frequency. A higher frequency than the
+        // host's would prove nothing, because KVM can emulate it without scaling. Skip the test if
+        // a TSC frequency is configured. Scaling would not help then, because QEMU rejects guests
+        // with any other frequency.
         boolean supportsTscScaling =
                 isKvm
                         && identity.tscKhz() > 0
@@ -146,7 +147,7 @@ public record GuestCpu(String accelerator, CpuIdentity identity) {
                 var reply = StoredJson.MAPPER.readTree(line);
                 replies.set(reply.path("id").asText(), reply.get("return"));
             } catch (JsonProcessingException _) {
-                // Reported below, as a missing reply.
+                // The check below reports this failure as a missing reply.
             }
         }
         if (!Stream.of("accelerator", "vendor", "missing", "rate").allMatch(replies::has)) {

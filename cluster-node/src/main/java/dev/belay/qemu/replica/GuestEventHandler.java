@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Translates QEMU's events about a guest and its disks into {@link ReplicaEvent}s. Each failure is
- * reported once.
+ * Translates QEMU's events about a guest and its disks into {@link ReplicaEvent}s. A panic or a
+ * failed disk is reported only once.
  *
  * <p>The VM may be paired with a peer on another server, in which case a {@link PairListener}
  * receives each event first. The peer either mirrors the disks or runs the same guest in lockstep,
@@ -81,7 +81,7 @@ final class GuestEventHandler {
         this.guestStarted = manifest.phase() == Manifest.Phase.RUNNING;
     }
 
-    /** Enables the reporting of disk failures, because the guest may run from now on. */
+    /** Starts reporting disk failures. They are ignored until the guest is about to run. */
     void onGuestStarting() {
         guestStarted = true;
     }
@@ -95,10 +95,11 @@ final class GuestEventHandler {
     }
 
     /**
-     * Handles a guest power-off, which leaves QEMU paused. In lockstep, the primary reports the
-     * power-off, and the cluster then terminates both instances. The secondary ignores its own
-     * power-off, because it may be ahead of the primary and the next checkpoint overwrites its
-     * state.
+     * Handles a guest power-off, which leaves QEMU paused.
+     *
+     * <p>In lockstep, only the primary reports the power-off. The cluster then terminates both
+     * instances. A power-off on the secondary is ignored, because the next checkpoint overwrites
+     * the secondary's state with the primary's.
      */
     void onPoweredOff() {
         var listener = pairListener.get();
@@ -150,8 +151,8 @@ final class GuestEventHandler {
     }
 
     /**
-     * Handles an I/O error. The device path is preferred for identifying the disk, because the
-     * reported block node may belong to a copy job.
+     * Handles an I/O error. The disk is identified by its device path if possible, because the
+     * block node in the event may belong to a copy job rather than to the disk.
      */
     private void onIoError(JsonNode data) {
         var diskIndex =
@@ -178,7 +179,7 @@ final class GuestEventHandler {
                 reason);
         var listener = pairListener.get();
         if (listener != null && listener.isInLockstep()) {
-            // The lockstep peer runs the same guest but did not see this error.
+            // The lockstep peer did not see this error, so the two guests have diverged.
             reportDiskFailure(diskIndex, reason);
         }
     }
@@ -191,9 +192,9 @@ final class GuestEventHandler {
 
     private void onPausedByIoError(int diskIndex, String reason, boolean isDiskFull) {
         var listener = pairListener.get();
-        // "Borrowing" means that the guest runs on the peer's disks only. There is no other copy to
-        // switch to, so the guest must wait for free space. A loss of the peer's disks is reported
-        // separately.
+        // A guest that runs on the mirror's disks has no other copy to switch to. If those disks
+        // are full, bypass the pair listener and wait for free space. A loss of those disks is
+        // reported separately.
         boolean isBorrowedDiskFull = isDiskFull && listener != null && listener.isBorrowingMirrorDisks();
         if (!isBorrowedDiskFull && listener != null && listener.tryHandleIoError()) {
             return;
@@ -239,11 +240,11 @@ final class GuestEventHandler {
     }
 
     /**
-     * Reports a disk failure for a guest that stays paused on an I/O error. This is needed because
-     * the pair listener suppresses I/O errors while the pair is being dissolved, including errors
-     * that occur after it has resumed the guest.
-     *
-     * @return false if the pair listener may still resume the guest
+     * Reports a disk failure if a guest remains paused on an unhandled I/O error. An error goes
+     * unhandled if it occurs while a pair is being dissolved, because the pair listener suppresses
+     * I/O error events during that time.
+     * @return false if the replica is still paired, because the pair listener may yet resume the
+     * guest
      */
     boolean tryHandleIoErrorPause() {
         if (diskFullHandler.waitReason().isPresent()) {

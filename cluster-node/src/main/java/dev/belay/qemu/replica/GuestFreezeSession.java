@@ -13,10 +13,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a guest's file systems frozen for a backup until this session is closed. The freeze has a
- * time limit, because guest programs block as soon as they write. If Belay crashes or the guest
- * migrates during a freeze, {@link GuestClock} thaws the file systems when it next contacts the
- * guest agent.
+ * Keeps a guest's file systems frozen for a backup until this session is closed. The session is a
+ * {@link DataChannel} that carries no data and ends when the freeze ends.
+ *
+ * <p>The freeze has a time limit, because any guest program that writes is blocked until the thaw.
+ * If Belay crashes or the guest migrates during a freeze, {@link GuestClock} thaws the file systems
+ * when it next contacts the guest agent.
  */
 final class GuestFreezeSession implements DataChannel {
     private static final Logger log = LoggerFactory.getLogger(GuestFreezeSession.class);
@@ -24,7 +26,7 @@ final class GuestFreezeSession implements DataChannel {
     /** Detects a missing guest agent without waiting for the whole freeze timeout. */
     private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(10);
 
-    /** This time starts when the agent confirms the freeze. */
+    /** Measured from when the agent confirms the freeze. */
     private static final Duration MAX_FREEZE_DURATION = Duration.ofSeconds(8);
 
     private static final long THAW_RETRY_MILLIS = 1000;
@@ -107,6 +109,10 @@ final class GuestFreezeSession implements DataChannel {
         replica.endFreeze();
     }
 
+    /**
+     * Tries once to thaw the file systems, and sleeps after a failure. Returns false if the caller
+     * should retry, and true if the thaw succeeded or the sleep was interrupted.
+     */
     private boolean tryThaw(boolean isWarningLogged) {
         try (var agent = GuestAgent.connect(replica.files().agentSocket())) {
             agent.thaw();

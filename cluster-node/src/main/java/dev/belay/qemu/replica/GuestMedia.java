@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Changes the ISOs in a guest's CD drives. Each ISO's block node is named after its file, so the
- * contents of a drive can be queried from QEMU even after Belay restarts.
+ * Changes the ISOs in a guest's CD drives. Each ISO's block node is named after the ISO file. After
+ * a restart, Belay can query these names from QEMU to find out which ISOs are inserted.
  */
 public final class GuestMedia {
     private static final Logger log = LoggerFactory.getLogger(GuestMedia.class);
@@ -43,14 +43,13 @@ public final class GuestMedia {
         this.replica = replica;
     }
 
-    /** Returns a user-facing message if the last ISO change failed. */
     public Optional<String> lastChangeError() {
         return lastChangeError;
     }
 
     /**
-     * Returns a user-facing reason if the running guest cannot be copied to another server right
-     * now, because the copy might read different ISO contents.
+     * Returns a user-facing reason if the ISOs currently prevent copying the running guest to
+     * another server. The other server's QEMU must see the same ISO contents as this server's QEMU.
      */
     public Optional<String> replicationObstacle() {
         return lastChangeError()
@@ -94,8 +93,8 @@ public final class GuestMedia {
     }
 
     /**
-     * Inserts the desired ISOs in the background, unless they are already inserted. The caller
-     * invokes this periodically, which retries failed changes.
+     * Inserts the desired ISOs in the background, unless they are already inserted. This method is
+     * called periodically, so a failed change is retried.
      */
     public void reconcile(List<CdromSpec> drives) {
         if (!drives.equals(currentDrives) && changeInProgress.compareAndSet(false, true)) {
@@ -127,7 +126,7 @@ public final class GuestMedia {
         }
     }
 
-    /** Returns the node names of the inserted ISOs, by drive index. */
+    /** Returns the block node names of the inserted ISOs, by drive index. */
     private Map<Integer, String> queryInsertedNodes() {
         var nodes = new HashMap<Integer, String>();
         for (var device : Await.result(client().execute("query-block", COMMAND_TIMEOUT))) {
@@ -142,8 +141,8 @@ public final class GuestMedia {
     }
 
     /**
-     * Changes one ISO, forcing the tray open even if the guest has locked it. The new file is
-     * opened first, so that the old ISO stays in place if that fails.
+     * Changes one ISO, forcing the tray open even if the guest has locked it. If the new file
+     * cannot be opened, the old ISO stays in place.
      */
     private void changeDrive(int index, CdromSpec drive, Optional<String> oldNodeName) {
         var newNodeOptions = drive.image().map(path -> QemuCommand.isoNode(index, path));

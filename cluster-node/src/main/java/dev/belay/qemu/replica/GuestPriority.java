@@ -24,8 +24,8 @@ public final class GuestPriority {
     private static final Logger log = LoggerFactory.getLogger(GuestPriority.class);
 
     /**
-     * This priority is still lower than Belay's own, because Belay must stay responsive when many
-     * VMs fail over at once.
+     * Even the boosted priority is lower than Belay's own, because Belay must stay responsive when
+     * many VMs fail over at once.
      */
     private static final int BOOSTED_NICE = -10;
 
@@ -63,9 +63,9 @@ public final class GuestPriority {
     }
 
     /**
-     * Sets two nice values: the autogroup value ranks sessions against each other, and the process
-     * group value applies within a cgroup. No other VM is affected, because each program runs in
-     * its own session.
+     * Sets two nice values. The autogroup's value ranks sessions against each other, and the
+     * process group's value applies within a cgroup. Each program runs in its own session, so it
+     * shares neither its autogroup nor its process group with another VM.
      */
     private static void setNice(long pid, int nice) {
         try {

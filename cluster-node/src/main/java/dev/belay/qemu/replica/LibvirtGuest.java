@@ -34,8 +34,9 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Creates the directory for this start. A symbolic link to it is created first, so that cleanup
-     * can find the directory after a crash.
+     * Creates a directory with a random name for this launch. The replica's symbolic link to the
+     * directory is created before the directory itself, so that cleanup can always find the
+     * directory after a crash.
      */
     public StartDirectory createStartDirectory() throws IOException {
         var directory = StartDirectory.withRandomName();
@@ -47,10 +48,10 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Starts a paused QEMU through libvirt and returns its process.
-     *
+     * Starts a paused QEMU through libvirt and returns its process, which is recognized by a unique
+     * identity argument.
      * @param extraArgs QEMU arguments that define the disks' block nodes, plus {@code -incoming}
-     *     for a migration target
+     * for a migration target
      */
     public ProcessId launchQemu(StartDirectory directory, List<String> extraArgs)
             throws IOException {
@@ -94,7 +95,7 @@ public final class LibvirtGuest {
                 .valueStream()
                 .filter(node -> node.path("file").asText().startsWith(directory.path() + "/"))
                 .map(node -> node.path("node-name").asText())
-                // "libvirt-1-format" must be deleted before its child "libvirt-1-storage".
+                // Sort, so that "libvirt-1-format" is deleted before its child "libvirt-1-storage".
                 .sorted()
                 .forEach(name ->
                         Await.result(
@@ -138,8 +139,8 @@ public final class LibvirtGuest {
     }
 
     /**
-     * Removes a replica's libvirt resources, which also makes a pending start fail. This method is
-     * idempotent.
+     * Removes a replica's libvirt resources. If libvirt is still starting the domain, that start
+     * then fails. This method is idempotent.
      */
     static void cleanUp(ReplicaFiles files, VmSpec spec) {
         var directory = files.libvirtStartDirectory();

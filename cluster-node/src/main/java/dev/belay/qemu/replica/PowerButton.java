@@ -11,24 +11,24 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shuts a guest down by pressing its virtual power button repeatedly, because a guest ignores the
- * button until it has booted and started its services. If the first press has no effect, the guest
- * agent is used too.
+ * Shuts a guest down by pressing its virtual power button. The press is repeated, because a guest
+ * ignores the button until it has booted and started its services. If the first press has no
+ * effect, this class also requests a shutdown through the guest agent.
  */
 public final class PowerButton {
     private static final Logger log = LoggerFactory.getLogger(PowerButton.class);
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(5);
 
     /**
-     * A guest that stays paused this long, for example after a disk failure, will not resume by
-     * itself.
+     * A guest that stays paused this long, for example after a disk failure, is unlikely to resume
+     * by itself.
      */
     private static final Duration MAX_PAUSE = Duration.ofSeconds(30);
 
     private final Replica replica;
     private final AtomicBoolean agentRequestPending = new AtomicBoolean();
 
-    /** Guarded by this. */
+    /** Guarded by {@code this}. */
     private Optional<TimeMark> deadline = Optional.empty();
 
     PowerButton(Replica replica) {
@@ -36,9 +36,8 @@ public final class PowerButton {
     }
 
     /**
-     * Moves the deadline of {@link #pressUntilPoweredOff} up to {@code timeout} from now, unless it
-     * is already earlier. This applies to both ongoing and future calls. This method does not
-     * block.
+     * Makes any current or future call of {@link #pressUntilPoweredOff} give up no later than
+     * {@code timeout} from now. This method does not block.
      */
     public synchronized void shortenTimeout(Duration timeout) {
         if (deadline.isEmpty() || timeout.compareTo(remainingTime()) < 0) {
@@ -70,8 +69,8 @@ public final class PowerButton {
             }
             var status = replica.guestStatus().orElse("");
             if (status.equals(GuestStopMonitor.STATUS_SHUTDOWN)) {
-                // The guest has powered off. If it runs on two servers in lockstep, QEMU does not
-                // exit until the cluster terminates both instances.
+                // The guest has powered off. Do not wait for QEMU to exit: in lockstep, QEMU keeps
+                // running until the cluster terminates both replicas.
                 return Optional.empty();
             }
             requestAgentShutdownAsync();

@@ -36,9 +36,9 @@ import java.util.regex.Pattern;
  * migration or lockstep (QEMU COLO).
  *
  * <p>The guest's disk number {@code k} is attached to the top block node, {@code vd<k>}. Its child
- * is an NBD client for the local disk copy, which the storage daemon exports. The child's name
- * includes the epoch, a number that increases with each new instance of the VM. To enable mirroring
- * or lockstep, Belay reopens the top node with a different child.
+ * is the local disk copy, which QEMU normally reaches through the storage daemon's NBD export. The
+ * child's name includes the epoch, a number that increases with each new instance of the VM. To
+ * enable mirroring or lockstep, Belay reopens the top node with a different child.
  */
 public final class QemuCommand {
     public static final int MAX_NICS = 4;
@@ -51,8 +51,8 @@ public final class QemuCommand {
     private static final String SATA_SLOT = "0x1c";
 
     /**
-     * This slot is within the range reserved for {@link #MAX_DISKS} disks. It is free because a
-     * valid spec has at most 16 disks.
+     * The PCI slot of the random number generator. It lies in the range that is reserved for {@link
+     * #MAX_DISKS} disks. No disk uses this slot, because a valid spec has at most 16 disks.
      */
     private static final String RNG_SLOT = "0x1a";
 
@@ -78,9 +78,8 @@ public final class QemuCommand {
     private QemuCommand() {}
 
     /**
-     * Returns the QEMU command line for a VM that runs on its local disk copies.
-     *
-     * @param machineType a versioned machine type
+     * Returns the QEMU command line for a VM that runs on its local disk copies. The machine type
+     * must be versioned.
      */
     public static List<String> qemuArgs(
             QemuSettings settings,
@@ -158,7 +157,8 @@ public final class QemuCommand {
             args.addAll(List.of("-global", "apic-common.vapic=off"));
         }
         args.addAll(startupArgs);
-        // Pause instead of exiting, because an exit would not show whether the guest caused it.
+        // Make QEMU pause when the guest panics or shuts down. If QEMU exited, Belay could not tell
+        // whether the guest had caused the exit.
         args.addAll(List.of("-action", "panic=pause,shutdown=pause"));
         args.addAll(
                 monitorArgs(
@@ -215,8 +215,9 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns QEMU's environment variables. QEMU reads its time zone only to set the guest's clock
-     * at startup, so a fixed offset is enough and the server needs no zone files.
+     * Returns the environment variable that sets QEMU's time zone. The zone is given as a fixed
+     * offset, so that the server needs no zone files. A fixed offset is enough, because QEMU uses
+     * the zone only at startup, to set the guest's clock.
      */
     public static List<String> environment(VmSpec spec, Instant now) {
         return spec.hardware().timeZone().stream()
@@ -351,11 +352,7 @@ public final class QemuCommand {
                                 + ",share=force-shared"));
     }
 
-    /**
-     * Returns the value of the {@code -machine} option.
-     *
-     * @param machineType a versioned machine type
-     */
+    /** Returns the value of the {@code -machine} option for a versioned machine type. */
     public static String machineOption(QemuSettings settings, String machineType, VmSpec spec) {
         return machineType
                 + ",accel="
@@ -369,9 +366,9 @@ public final class QemuCommand {
     /**
      * Returns the read-only block node for the UEFI firmware.
      *
-     * <p>Only a Secure Boot VM also gets a flash device for its UEFI variables; other VMs keep them
-     * in guest memory. The flash is avoided because QEMU does not mark written flash pages as
-     * dirty, so a second instance of the VM would miss those writes.
+     * <p>A VM without Secure Boot keeps its UEFI variables in guest memory rather than in writable
+     * flash. QEMU replicates only the pages that it marks as dirty, and it does not mark written
+     * flash pages. A second instance of the VM would miss writes to flash.
      */
     private static ObjectNode uefiFirmwareNode(Path firmwareImage) {
         return JSON.createObjectNode()
@@ -443,7 +440,10 @@ public final class QemuCommand {
         return namedLocalCopyNode(localCopyName(index, epoch), settings, epoch, spec, index, port);
     }
 
-    /** Returns a block node that accesses this server's copy of a disk. */
+    /**
+     * Returns the block node for the local disk copy. For a fast-path disk, QEMU opens the file
+     * directly instead of going through the storage daemon.
+     */
     public static ObjectNode namedLocalCopyNode(
             String name, QemuSettings settings, Epoch epoch, VmSpec spec, int index, int port) {
         var disk = spec.disks().get(index);
@@ -455,7 +455,6 @@ public final class QemuCommand {
         return disk.readOnly() ? node.put("read-only", true) : node;
     }
 
-    /** Returns the arguments for the node to which the guest's disk device is attached. */
     public static List<String> topNodeArgs(int index, String childNode) {
         return topNodeArgs(index, childNode, false);
     }
@@ -475,13 +474,12 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns the arguments for a disk's device. An I/O error normally pauses the guest, because
-     * the disk may still work on another server.
+     * Returns the arguments for a disk's device. QEMU normally pauses the guest on an I/O error,
+     * because the VM may be able to continue on another server that can access the disk.
      */
     public static List<String> diskDeviceArgs(VmSpec spec, int index) {
         if (spec.disks().get(index).isFirmwareStorage()) {
-            // Internal disks hold UEFI variables or TPM state, and the guest does not see them as
-            // disks.
+            // This disk holds UEFI variables or TPM state, so the guest must not see it as a disk.
             return List.of();
         }
         var device = Slots.disk(spec, index);
@@ -503,10 +501,12 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns true if read errors are passed to the guest instead of pausing it. That is done when
-     * no other server could supply the sector: either the disk exists only on this server, or the
-     * read has already failed on the mirror too. In lockstep (level SYSTEM) errors are never passed
-     * on, because both instances must see the same results.
+     * Returns true if QEMU passes read errors to the guest instead of pausing the guest. A pause is
+     * useless if no other server can supply the sector. That is the case if the disk exists only on
+     * this server, or if the read has also failed on the mirror.
+     *
+     * <p>In lockstep (level SYSTEM), errors are never passed to the guest, because both instances
+     * must see the same results.
      */
     private static boolean passesReadErrorsToGuest(VmSpec spec, int index) {
         var kind = spec.disks().get(index).kind();
@@ -523,9 +523,9 @@ public final class QemuCommand {
     }
 
     /**
-     * Returns the index of the disk to which a block node belongs. QEMU before 9.2 reports I/O
-     * errors without a QOM path. While disks are being copied, the reported node is a filter whose
-     * name does not identify a disk, so disk 0 is assumed.
+     * Returns the index of the disk to which a block node belongs. This is the fallback for QEMU
+     * before 9.2, which reports I/O errors without a QOM path. While disks are being copied, the
+     * reported node is a filter whose name does not identify a disk, so disk 0 is assumed.
      */
     static OptionalInt diskIndexOfNode(String nodeName) {
         return nodeName.startsWith("libvirt-")
@@ -559,15 +559,15 @@ public final class QemuCommand {
                         "chardev=qmp0,mode=control",
                         files,
                         Role.STORAGE));
-        // Polling would take CPU time from the guests.
+        // Disable polling, which would take CPU time from the guests.
         args.addAll(
                 List.of("--object", "iothread,id=" + StorageDaemon.IOTHREAD + ",poll-max-ns=0"));
         return args;
     }
 
     /**
-     * Returns the QMP monitor arguments. The first two must stay stable, because {@link
-     * ReplicaCleaner} uses them to recognize Belay's processes, including those of earlier
+     * Returns the QMP monitor arguments. The chardev flag and its value must not change, because
+     * {@link ReplicaCleaner} uses them to recognize Belay's processes, including those of earlier
      * versions.
      */
     private static List<String> monitorArgs(
@@ -589,13 +589,15 @@ public final class QemuCommand {
         return "vd" + index;
     }
 
+    /** Returns the node name of the local disk copy. In node names, "leg" means a disk copy. */
     public static String localCopyName(int index, Epoch epoch) {
         return "leg" + index + "L." + epoch;
     }
 
     /**
-     * Returns the NBD export name. It includes the epoch, so deleting the export locks out a stale
-     * writer.
+     * Returns the NBD export name. The name includes the epoch, so an old instance of the VM cannot
+     * connect to a newer instance's export. Deleting the old export thus locks the old instance
+     * out.
      */
     public static String exportName(VmSpec spec, int index, Epoch epoch) {
         return spec.name() + "-" + spec.disks().get(index).name() + "." + epoch;

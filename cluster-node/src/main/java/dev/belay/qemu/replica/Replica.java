@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * One VM's instance on this server. It handles events from QEMU and the storage daemon, and detects
- * their exit.
+ * when either process exits.
  *
  * <p>Replicas on two servers can form a pair. The primary runs the guest. Its peer is either a
  * secondary, which runs a standby copy of the guest, or a mirror, which only stores disk copies.
@@ -45,6 +45,7 @@ import org.slf4j.LoggerFactory;
  *     |                                                 ^
  *     +----------QEMU exits (the start fails)-----------+
  * </pre>
+ *
  */
 public final class Replica {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
@@ -67,6 +68,7 @@ public final class Replica {
     private final TpmSaver tpmSaver = new TpmSaver(this);
     private final LibvirtGuest libvirt = new LibvirtGuest(this);
     private final AtomicBoolean freezeInProgress = new AtomicBoolean();
+    /** The replica's persistent record, including its spec, processes and taps. */
     private volatile Manifest manifest;
 
     private volatile boolean awaitingMigration;
@@ -142,7 +144,10 @@ public final class Replica {
         return phase.get() == Phase.ENDED;
     }
 
-    /** Returns true if the replica is running and is neither a mirror nor a secondary. */
+    /**
+     * Returns true if the replica is running and is neither a mirror nor a secondary. The result is
+     * false for a Xen guest, which has no QEMU.
+     */
     public boolean hasActiveGuest() {
         return isRunning() && !isMirror() && !(pairRole instanceof PairRole.Secondary);
     }
@@ -216,8 +221,8 @@ public final class Replica {
     }
 
     /**
-     * Pauses the guest after the loss of its disks, unless the replica is paired. Otherwise the
-     * guest would keep running and see read errors.
+     * Pauses an unpaired guest that has lost its disks, so that it does not keep running and see
+     * read errors. Does nothing if the replica is paired.
      */
     synchronized void pauseGuestIfUnpaired() {
         var client = qmp();
@@ -245,9 +250,9 @@ public final class Replica {
     }
 
     /**
-     * Detaches from this server's disks after the guest has stopped using them. The storage daemon
-     * may hang in the kernel, so this method kills it but does not wait for its exit. Late writes
-     * are harmless, because the local copy is already marked outdated.
+     * Gives up this server's disks after the guest has stopped using them. This method kills the
+     * storage daemon. It does not wait for the exit, because the daemon may hang in the kernel.
+     * Late writes are harmless, because the local copy is already marked outdated.
      */
     public void abandonLocalDisks() throws IOException {
         var daemon = manifest.storage();
@@ -297,7 +302,10 @@ public final class Replica {
         return phase.compareAndSet(Phase.STARTING, Phase.RUNNING);
     }
 
-    /** Records that the replica has terminated. Returns false if the guest's CPUs never ran. */
+    /**
+     * Records that the replica has terminated, and returns whether it was marked as running until
+     * then.
+     */
     boolean markTerminated() {
         boolean wasRunning = phase.getAndSet(Phase.ENDED) == Phase.RUNNING;
         var client = qmp();
@@ -343,7 +351,10 @@ public final class Replica {
         }
     }
 
-    /** Returns a user-facing description of any detected problem with the running guest. */
+    /**
+     * Returns a user-facing description of any detected problem with the running guest. As a side
+     * effect, this method may repair the guest's bridge connections.
+     */
     public Optional<String> problem() {
         return isRunning() && (!isMirror() || manifest.spec().runsOnXen())
                 ? guestEvents
@@ -409,7 +420,10 @@ public final class Replica {
         return channels;
     }
 
-    /** Returns true while a {@link GuestFreezeSession} is active. */
+    /**
+     * Returns true while a {@link GuestFreezeSession} is active, which freezes the guest's file
+     * systems.
+     */
     boolean isFreezeInProgress() {
         return freezeInProgress.get();
     }
@@ -451,8 +465,8 @@ public final class Replica {
      */
     private void quitQemu() {
         var client = qmp();
-        // An adopted VM was launched by libvirt, so libvirt terminates or resets its QEMU. If
-        // libvirt is down, the thread below kills QEMU.
+        // Do not send "quit" to a QEMU that libvirt launched (an adopted VM), because libvirt
+        // terminates or resets that QEMU. If libvirt is down, the thread below kills QEMU.
         if (client != null && manifest.spec().adopted().isEmpty()) {
             client.execute("quit", COMMAND_TIMEOUT);
         }
@@ -481,8 +495,8 @@ public final class Replica {
 
     /**
      * Kills a QEMU that is stuck on its local disks, and reports the exit without waiting for it.
-     * The disks must already be marked outdated: the guest never runs again, but its pending writes
-     * may still reach them.
+     * The caller must ensure that those disks are marked outdated, because QEMU's pending writes
+     * can still reach them later.
      */
     public void abandonStuckQemu() throws IOException {
         var stuckProcess = manifest.qemu().orElseThrow().program();
@@ -508,14 +522,15 @@ public final class Replica {
         return mainProcess().map(process -> process.program().isAlive()).orElse(false);
     }
 
+    /** Returns true once this node process has stopped monitoring the replica. */
     public boolean isDetached() {
         return connections.isDetached();
     }
 
     void onQemuEvent(String name, JsonNode data) {
         if (name.equals("SHUTDOWN") && manifest.spec().adopted().isPresent()) {
-            // libvirt terminates QEMU without waiting for the TPM state to be saved, so handle the
-            // event immediately.
+            // Handle the event before saving the TPM state. Delaying the event would not keep QEMU
+            // alive for the save, because libvirt terminates QEMU on its own.
             guestEvents.onEvent(name, data);
             afterSavingTpm(() -> {});
         } else if (name.equals("SHUTDOWN")) {

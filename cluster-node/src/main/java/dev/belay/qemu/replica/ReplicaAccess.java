@@ -18,7 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Controls which files and sockets a VM's confined (sandboxed) QEMU and storage daemon may open.
- * Each process gets only the access that it currently needs.
+ * Grants are set and revoked in named groups as a process's needs change. The group "own" holds the
+ * base grants, which are never revoked.
  */
 public record ReplicaAccess(QemuSettings settings, Replica replica) {
     private static final String STARTUP_GROUP = "startup";
@@ -59,6 +60,10 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
         return grants;
     }
 
+    /**
+     * Sets the grants with which QEMU starts. They include the fast-path disks, which QEMU opens
+     * directly instead of through the storage daemon.
+     */
     public void initQemuGrants(boolean confined) throws IOException {
         qemuGrants().reset(confined);
         qemuGrants().set(STARTUP_GROUP, startupGrants());
@@ -71,8 +76,9 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
     }
 
     /**
-     * Revokes the access that QEMU needs only at startup. Call this before the guest runs, because
-     * a compromised QEMU could use /dev/net/tun to attach to another VM's tap device.
+     * Revokes the access that QEMU needs only at startup, which includes /dev/net/tun. Call this
+     * before the guest runs. A guest that compromised QEMU could otherwise use /dev/net/tun to
+     * attach to another VM's tap device.
      */
     public void revokeStartupGrants() {
         qemuGrants().set(STARTUP_GROUP, List.of());
@@ -101,6 +107,10 @@ public record ReplicaAccess(QemuSettings settings, Replica replica) {
                 .toList();
     }
 
+    /**
+     * Returns the grants that QEMU always needs, including the packet filter sockets and disk
+     * overlays that lockstep (COLO) uses.
+     */
     private List<AccessGrant> qemuBaseGrants() {
         var files = replica.files();
         var baseGrants = resyncGrants();

@@ -26,8 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Kills the processes and removes the resources of a replica (one VM's instance on this server).
- * Every step is idempotent, because Belay may crash partway through. All methods block.
+ * Cleans up after a replica (one VM's instance on this server) by killing the processes and
+ * removing the resources that its {@link Manifest} lists. Every step is idempotent, because Belay
+ * may crash partway through. All methods block.
  */
 public final class ReplicaCleaner {
     private static final Logger log = LoggerFactory.getLogger(ReplicaCleaner.class);
@@ -46,8 +47,8 @@ public final class ReplicaCleaner {
     }
 
     /**
-     * Kills all processes of the replica and waits for them to exit, which releases their exports
-     * and disk locks.
+     * Kills all processes of the replica and waits for them to exit, which releases their NBD
+     * exports and disk locks.
      */
     static void kill(ReplicaFiles files, Optional<Manifest> manifest) {
         // Cancel any pending libvirt start first, so that no QEMU can appear after the process
@@ -114,8 +115,8 @@ public final class ReplicaCleaner {
     }
 
     /**
-     * Blocks a Xen guest's network output. Unlike QEMU, a Xen guest keeps running when its watchdog
-     * process is killed, although it loses its disks.
+     * Blocks a Xen guest's network output. Unlike a QEMU guest, a Xen guest keeps running after its
+     * watchdog process is killed. It only loses its disks.
      */
     void blockXenOutput(Manifest manifest) {
         if (manifest.spec().runsOnXen()) {
@@ -131,7 +132,6 @@ public final class ReplicaCleaner {
         removeOverlays(manifest);
     }
 
-    /** Removes the taps that still exist. */
     public void removeTaps(Manifest manifest) {
         removeTaps(manifest.taps().stream().filter(Taps::exists).toList());
     }
@@ -152,8 +152,8 @@ public final class ReplicaCleaner {
     }
 
     /**
-     * Deletes the overlays and only logs errors, because a failed disk must not delay a failover.
-     * Leftover files are harmless, because no later instance of the VM uses them.
+     * Errors are only logged, because a failed disk must not delay a failover. Leftover files are
+     * harmless, because no later instance of the VM uses them.
      */
     private void removeOverlays(Manifest manifest) {
         if (manifest.hasAbandonedLocalDisks()) {

@@ -20,8 +20,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects the exit of a {@link Replica}'s main process, then kills the remaining processes, reports
- * the cause and cleans up. The main process is QEMU, or the storage daemon if the replica runs no
- * guest.
+ * the cause and cleans up. The main process is QEMU, or the storage daemon for a disk mirror or a
+ * Xen guest.
  */
 final class ReplicaExitMonitor {
     private static final Logger log = LoggerFactory.getLogger(ReplicaExitMonitor.class);
@@ -35,10 +35,13 @@ final class ReplicaExitMonitor {
     private final AtomicBoolean watching = new AtomicBoolean();
     private final AtomicBoolean exitDetected = new AtomicBoolean();
     private final CompletableFuture<Void> exitHandled = new CompletableFuture<>();
+    /**
+     * True while the main process has exited but the remaining processes are still being killed.
+     */
     private volatile boolean exitUnreported;
     private volatile boolean cleanedUp;
 
-    /** Present if Belay killed the replica on purpose. */
+    /** If present, this reason is reported instead of the watchdog's exit status. */
     private volatile Optional<String> killReason = Optional.empty();
 
     ReplicaExitMonitor(
@@ -72,7 +75,7 @@ final class ReplicaExitMonitor {
         killReason = Optional.of(reason);
     }
 
-    /** Waits until the exit has been handled. Returns false on timeout. */
+    /** Returns false on timeout. */
     boolean awaitExitHandled(Duration timeout) {
         try {
             exitHandled.copy().orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS).join();
@@ -116,8 +119,8 @@ final class ReplicaExitMonitor {
     }
 
     /**
-     * Handles a closed QMP connection. A process closes its socket shortly before it exits, so this
-     * method waits briefly, and reconnects only if the process stays alive.
+     * Waits briefly for the process to exit, and reconnects to it if it stays alive. The wait is
+     * needed because an exiting process closes its QMP connection shortly before it exits.
      */
     private void awaitExitOrReconnect() {
         var deadline = TimeMark.after(EXIT_TIMEOUT);
@@ -145,8 +148,8 @@ final class ReplicaExitMonitor {
         exitUnreported = replica.isRunning();
         boolean wasRunning = replica.markTerminated();
         if (!wasRunning) {
-            // The replica was still starting. The starting thread cleans up and reports the
-            // failure.
+            // The replica had not finished starting. The thread that started it cleans up and
+            // reports the failure.
             exitHandled.complete(null);
             return;
         }
@@ -197,7 +200,8 @@ final class ReplicaExitMonitor {
     }
 
     private Optional<WatchdogStatus> awaitExitStatus() {
-        // Count polls rather than time, because the whole machine may stall between two polls.
+        // Count polls rather than time. If the whole machine stalled between two polls, a time
+        // limit could expire before the watchdog had a chance to write its status.
         for (int poll = 0; poll < MAX_EXIT_STATUS_POLLS; poll++) {
             var status =
                     WatchdogStatus.read(

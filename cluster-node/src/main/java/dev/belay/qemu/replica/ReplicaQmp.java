@@ -17,7 +17,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Opens a {@link Replica}'s QMP connections to QEMU and the storage daemon, and handles lost
- * connections.
+ * connections. A replica's main process is normally QEMU. A mirror is a replica that only stores
+ * disk copies, and its main process is the storage daemon.
  */
 public final class ReplicaQmp {
     private static final Logger log = LoggerFactory.getLogger(Replica.class);
@@ -50,7 +51,6 @@ public final class ReplicaQmp {
         return qemuQmp;
     }
 
-    /** Returns the connection to the storage daemon, or throws if it is not open. */
     QmpClient storageQmp() {
         var client = storageQmp;
         if (client == null || !client.isOpen()) {
@@ -133,8 +133,8 @@ public final class ReplicaQmp {
     }
 
     /**
-     * Retries until the replica's main process responds or exits. Waiting is safe, because its
-     * {@code Watchdog} does not depend on QMP.
+     * Retries until the replica's main process responds or exits. Waiting is safe: even without
+     * QMP, the watchdog stops the process when the lease expires.
      */
     void reconnect() {
         while (!detached && !exitMonitor.isExitDetected() && replica.isMainProcessAlive()) {
@@ -220,7 +220,8 @@ public final class ReplicaQmp {
     }
 
     /**
-     * Detects the exit of the storage daemon, which an idle guest might not notice for a long time.
+     * Detects the exit of the storage daemon. With an idle guest, that exit might cause no I/O
+     * error for a long time.
      */
     private final class StorageListener implements QmpListener {
         @Override
@@ -237,7 +238,7 @@ public final class ReplicaQmp {
 
         private void onStorageLost(String reason) {
             replica.pauseGuestIfUnpaired();
-            // If all processes exit together, only QEMU's exit is reported.
+            // Wait briefly, so that only QEMU's exit is reported if all processes exit together.
             if (!Await.sleepMillis(QEMU_EXIT_GRACE_MILLIS)
                     || detached
                     || !replica.isMainProcessAlive()

@@ -11,9 +11,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Controls the watchdogs of a {@link Replica}'s processes. The server may run VMs only while it
- * holds a short lease, which the cluster grants again and again. If the lease expires, each
- * watchdog pauses or kills its process.
+ * Controls the watchdogs of a {@link Replica}'s processes: QEMU, the storage daemon and the TPM
+ * emulator. Each watchdog pauses or kills its process by a deadline. The deadline is extended
+ * whenever the cluster renews the server's short lease, or a lockstep peer vouches for the replica
+ * (safety.md 9). Deadlines are {@link BootClock} times in nanoseconds.
  */
 public final class ReplicaWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(ReplicaWatchdogs.class);
@@ -21,7 +22,10 @@ public final class ReplicaWatchdogs {
     /** A working watchdog resumes its process sooner than this, even on a busy server. */
     private static final long RESUME_TIMEOUT_NANOS = 5_000_000_000L;
 
-    /** A longer gap between lease grants means that the server lost contact with the cluster. */
+    /**
+     * If two lease grants are further apart than this, the server had lost contact with the
+     * cluster.
+     */
     private static final long MAX_GRANT_GAP_NANOS = 2_000_000_000L;
 
     private final Replica replica;
@@ -65,8 +69,8 @@ public final class ReplicaWatchdogs {
     }
 
     /**
-     * Sets the process that is being started, so that its watchdog receives lease grants before it
-     * appears in the manifest.
+     * Sets the process that is being started. Its watchdog needs lease grants even though the
+     * replica's manifest does not list the process yet.
      */
     public void setStartingProcess(Optional<Role> role) {
         startingProcess = role;
@@ -98,8 +102,8 @@ public final class ReplicaWatchdogs {
 
     /**
      * Makes the watchdogs pause the replica at lease expiry instead of killing it, so that it can
-     * resume with the next lease. A VM with a shared disk is still killed, because a paused process
-     * would keep the disk locked. This method blocks.
+     * resume with the next lease. A replica with a writable shared disk is still killed, because a
+     * paused process would keep the disk locked. This method blocks.
      */
     public void enablePausing() {
         boolean holdsDiskLock = !DiskFiles.writableSharedIndexes(replica.spec()).isEmpty();
@@ -116,8 +120,8 @@ public final class ReplicaWatchdogs {
     }
 
     /**
-     * Sets TCP_NODELAY on QEMU's connections without blocking. Call this once all of them are
-     * established.
+     * Asks QEMU's watchdog to set TCP_NODELAY on QEMU's connections, without blocking. Call this
+     * once all connections are established.
      */
     public void enableTcpNoDelay() {
         qemuWatchdog.enableTcpNoDelay();
@@ -132,8 +136,8 @@ public final class ReplicaWatchdogs {
     public void onLeaseGranted(long deadline, Runnable beforeResume) {
         long now = System.nanoTime();
         if (lastGrantAt != 0 && now - lastGrantAt > MAX_GRANT_GAP_NANOS) {
-            // The replica may have resumed and been paused again during the gap, so restart the
-            // timeout.
+            // Restart the resume timeout. Since the previous grant, the replica may have resumed
+            // and been paused again.
             resumeRequestedAt = 0;
         }
         lastGrantAt = now;
@@ -180,7 +184,6 @@ public final class ReplicaWatchdogs {
         }
     }
 
-    /** Blocks until the watchdog of the replica's main process has exited. */
     void awaitMainWatchdogExit() {
         (replica.isMirror() ? storageWatchdog : qemuWatchdog).awaitExit();
     }

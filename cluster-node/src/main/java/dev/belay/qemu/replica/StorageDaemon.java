@@ -27,7 +27,8 @@ import java.util.function.BiConsumer;
 import java.util.regex.Pattern;
 
 /**
- * Opens and exports a VM's disks in a {@code qemu-storage-daemon}, through QMP. All methods block.
+ * Opens and exports a VM's disks in a {@code qemu-storage-daemon}, through QMP. The exported block
+ * node of disk N is named {@code legN}. All methods block.
  */
 public final class StorageDaemon {
     static final String IOTHREAD = "io0";
@@ -125,7 +126,7 @@ public final class StorageDaemon {
             var export = QemuCommand.exportName(spec, diskIndex, replicaId.epoch());
             if (!existingExports.contains(export)) {
                 var arguments = exportArguments(replicaId, spec, diskIndex);
-                // A daemon started by version 0.2.0 has no I/O thread.
+                // Check first, because a daemon started by Belay 0.2.0 has no I/O thread.
                 if (Await.result(send("qom-list", QmpClient.arguments().put("path", "/objects")))
                         .findValuesAsText("name")
                         .contains(IOTHREAD)) {
@@ -139,8 +140,9 @@ public final class StorageDaemon {
     }
 
     /**
-     * Sleeps longer as the wait goes on. Another server releases its lock within milliseconds
-     * during a migration, but a file server may keep a failed server's lock for a minute.
+     * Sleeps for a time that grows with {@code elapsed}, to suit both short and long waits for a
+     * lock. During a migration, the source server releases its lock within milliseconds. After a
+     * server failure, a file server may keep the lock for a minute.
      */
     private static void backOff(Duration elapsed) {
         Await.sleepMillis(
@@ -224,7 +226,7 @@ public final class StorageDaemon {
     }
 
     /**
-     * Closes each given disk that QEMU will open directly, which releases its lock. This method is
+     * Closes the disks that QEMU will open directly, to release their locks. This method is
      * idempotent.
      */
     public void handOverToQemu(ReplicaId replicaId, VmSpec spec, List<Integer> diskIndexes) {

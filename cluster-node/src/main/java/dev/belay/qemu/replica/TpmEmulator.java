@@ -24,8 +24,9 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
 
     /**
      * Returns the command line. Belay's bundled swtpm is preferred, because the swtpm installed on
-     * the server would irreversibly upgrade the state's format. The exception is a libvirt VM with
-     * a TPM profile, whose state the bundled swtpm cannot load.
+     * the server would irreversibly upgrade the state's format. However, a VM that was adopted from
+     * libvirt and has a TPM profile uses the installed swtpm. The bundled swtpm cannot load such a
+     * VM's state.
      */
     public static List<String> command(QemuSettings settings, VmSpec spec, Path socket) {
         boolean hasProfile =
@@ -41,8 +42,10 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
     }
 
     /**
-     * Creates an empty working directory. A migration target needs nothing more, because the TPM
-     * state is part of the migration stream.
+     * Creates an empty working directory. A migration target need not call {@link #restore}
+     * afterward, because the TPM state is part of the migration stream.
+     * @param confined whether swtpm runs in a sandbox, where it needs an access grant for its own
+     * socket
      */
     public void prepare(boolean confined) throws IOException {
         var files = replica.files();
@@ -79,8 +82,8 @@ public record TpmEmulator(QemuSettings settings, Replica replica) {
         try (var in = Files.newInputStream(file)) {
             return TpmSlots.load(in.readNBytes(2 * TpmSlots.SLOT_BYTES));
         } catch (IOException e) {
-            // Do not fall back to an empty TPM. BitLocker could not unlock the guest's disk, and
-            // the first save would overwrite any recoverable state.
+            // Do not fall back to an empty TPM. BitLocker would be unable to unlock the guest's
+            // disk, and saving the empty TPM would overwrite any recoverable state.
             throw new HypervisorException(
                     "Cannot read the TPM state in %s: %s. Restore the VM from a backup. To start with an empty TPM instead, run: truncate -s 0 %1$s"
                             .formatted(file, e.getMessage()),

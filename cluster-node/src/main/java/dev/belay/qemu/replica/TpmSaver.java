@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * a small internal disk of the VM. It is written through QEMU, so it is replicated like the guest's
  * own writes.
  *
- * <p>Only the active instance of the VM saves. A secondary (the standby instance on another server)
+ * <p>Only the server that runs the active guest saves the state. A secondary (standby) server
  * starts saving when it takes over.
  */
 public final class TpmSaver {
@@ -37,7 +37,10 @@ public final class TpmSaver {
     private final Replica replica;
     private final AtomicBoolean started = new AtomicBoolean();
 
-    /** The state on the disk, or empty if that is unknown. Guarded by this. */
+    /**
+     * The state that was last written to the TPM disk, or an empty array if that is unknown.
+     * Guarded by this.
+     */
     private byte[] savedState = new byte[0];
 
     private String savedFileVersion = "";
@@ -102,7 +105,7 @@ public final class TpmSaver {
 
     /**
      * Kills the replica if swtpm is dead in two consecutive checks. One check is not enough,
-     * because QEMU stops swtpm just before its own exit.
+     * because in a normal shutdown swtpm exits just before QEMU does.
      */
     private void checkEmulator() {
         boolean isDead =
@@ -119,7 +122,8 @@ public final class TpmSaver {
 
     private void saveIfChanged() {
         try {
-            // swtpm replaces the file at each change.
+            // swtpm replaces the file at each change, so the inode and modification time identify a
+            // version.
             var attributes =
                     Files.readAttributes(replica.files().tpmStateFile(), BasicFileAttributes.class);
             var version = attributes.fileKey() + " " + attributes.lastModifiedTime();
@@ -173,8 +177,8 @@ public final class TpmSaver {
     }
 
     /**
-     * Connects to the TPM disk, exporting it on first use. It cannot be exported at startup,
-     * because QEMU has only one NBD server and a secondary needs that server for replication.
+     * Connects to the TPM disk, exporting it over NBD on first use. Exporting it at startup would
+     * occupy QEMU's only NBD server, which a secondary needs for replication.
      */
     private NbdClient openDisk() throws IOException {
         var socket = replica.files().tpmExportSocket();

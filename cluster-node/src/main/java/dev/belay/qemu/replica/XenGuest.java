@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Controls the domain of a Xen guest (safety.md 32). A domain is not a process, so the storage
- * daemon serves as the {@link Replica}'s main process. The daemon's {@link Watchdog} stops the
- * domain together with the daemon. All methods block.
+ * Controls the domain of a Xen guest (safety.md 32). A {@link Replica} needs a main process, but a
+ * domain is not a process. The storage daemon takes that role. When the daemon's {@link Watchdog}
+ * stops the daemon, it also stops the domain. All methods block.
  */
 public record XenGuest(Replica replica) {
     private static final Logger log = LoggerFactory.getLogger(XenGuest.class);
@@ -72,8 +72,8 @@ public record XenGuest(Replica replica) {
     }
 
     /**
-     * Asks the guest to shut down through XenStore, because {@code virsh shutdown} can block
-     * libvirt while it waits for the guest.
+     * Asks the guest to shut down. The request goes through XenStore, because {@code virsh
+     * shutdown} can block libvirt while it waits for the guest.
      */
     void shutDown() {
         try {
@@ -121,6 +121,11 @@ public record XenGuest(Replica replica) {
         }
     }
 
+    /**
+     * Destroys the domain, and then releases the disks' loop devices and mounts. The domain is
+     * destroyed only if it belongs to the same start attempt as {@code directory}. A unique ticket
+     * in the domain's XML identifies the attempt.
+     */
     static void remove(VmSpec spec, StartDirectory directory) throws IOException {
         var adopted = spec.adopted().orElseThrow();
         if (VIRSH.statusXml(adopted.domain()).contains(directory.ticket())) {

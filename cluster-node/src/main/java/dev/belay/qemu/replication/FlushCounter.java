@@ -19,22 +19,28 @@ import org.slf4j.LoggerFactory;
  * Detects whether the peer's copy of a VM's disks was rolled back, for example to a storage
  * snapshot (safety.md 28). The peer is a mirror or a lockstep secondary.
  *
- * <p>The primary tracks each write until the peer has flushed it, so that only the tracked writes
- * must be resent after the peer loses power. That is not enough after a rollback. Each flush
- * therefore increments a counter, first on the peer and then on the primary, before the primary
- * stops tracking the flushed writes. A power cut preserves the peer's count, whereas a rollback
- * lowers it. All methods block.
+ * <p>The primary tracks each write until the peer has flushed it. After the peer loses power,
+ * resending the tracked writes repairs the peer's copy. A rollback cannot be repaired in this way,
+ * because it also loses flushed writes.
  *
+ * <p>A flush counter distinguishes the two cases: a power cut preserves the peer's count, whereas a
+ * rollback lowers it. Each flush increments the count first on the peer and then on the primary.
+ * Only then does the primary stop tracking the flushed writes.
+ *
+ * <p>All methods block.
  * @param files the primary's files
  * @param peerEpoch identifies the peer replica whose flushes are counted
  */
 public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
     private static final Logger log = LoggerFactory.getLogger(FlushCounter.class);
 
-    /** The name of the block node and of its export. */
+    /** The name of the counter's QEMU block node and NBD export. */
     static final String EXPORT_NAME = "flushes";
 
-    /** The record holds the epoch and the count. It fills one sector, so that a write is atomic. */
+    /**
+     * The peer's counter file holds the epoch and the count. It fills one sector, so that a write
+     * is atomic.
+     */
     private static final int RECORD_BYTES = 512;
 
     /**
@@ -74,12 +80,12 @@ public record FlushCounter(ReplicaFiles files, Epoch peerEpoch) {
             client.flush();
         } catch (NbdClient.UnknownExportException e) {
             if (nextCount > 1) {
-                // If the count stopped advancing, a copy rolled back to this point would appear
-                // current.
+                // The peer's counter has disappeared. Continuing without it would stop the count,
+                // so a later rollback could go undetected.
                 throw e;
             }
-            // The peer runs a version without the counter, so its disks are compared after a power
-            // cut.
+            // The peer runs a version without the counter. After a power cut, its disks are
+            // compared in full instead.
             return;
         }
         DurableFile.write(localFile(), Long.toString(nextCount));

@@ -48,6 +48,7 @@ public final class PairQemuArguments {
 
     // --- Names ---------------------------------------------------------------------------------
 
+    /** Identifies QEMU's {@code blockdev-mirror} job, which copies a disk to the peer. */
     public static String mirrorJobId(int diskIndex, Epoch epoch) {
         return "mirror" + diskIndex + "." + epoch;
     }
@@ -62,7 +63,7 @@ public final class PairQemuArguments {
         return "fill" + diskIndex + "." + epoch;
     }
 
-    /** Identifies the connection that copies only the changed blocks to a mirror's disk. */
+    /** Identifies the connection that copies only the changed blocks to the peer's disk. */
     public static String resyncNodeName(int diskIndex, Epoch epoch) {
         return "chg" + diskIndex + "." + epoch;
     }
@@ -74,22 +75,22 @@ public final class PairQemuArguments {
         return "kept" + diskIndex + "." + epoch;
     }
 
-    /** Identifies a borrowing guest's connection to the mirror's disk. */
+    /** Identifies a guest's connection to a disk that it borrows from the mirror. */
     public static String borrowedDiskNodeName(int diskIndex, Epoch epoch) {
         return "lent" + diskIndex + "." + epoch;
     }
 
     /**
-     * Identifies the export that a secondary or mirror reads to compute the checksums of its disk
-     * copy.
+     * Identifies the export through which the primary requests and reads the checksums of the
+     * peer's disk copy.
      */
     public static String checksumExportName(int diskIndex) {
         return "sums" + diskIndex;
     }
 
     /**
-     * Identifies the bitmap of blocks that differ from the peer's copy. It holds the result of the
-     * comparison plus all later writes.
+     * Identifies the bitmap of blocks that differ from the peer's copy. It marks the blocks that
+     * differed when the copies were compared, and all blocks written since then.
      */
     public static String diffBitmapName(Epoch epoch) {
         return "differs." + epoch;
@@ -121,8 +122,8 @@ public final class PairQemuArguments {
     }
 
     /**
-     * Identifies the primary's second connection to its local disk copy. A quorum node cannot share
-     * the first connection with {@code vd}.
+     * Identifies the primary's second connection to its local disk copy. The quorum node needs its
+     * own connection, because it cannot share a connection with the {@code vd} node.
      */
     public static String localNodeName(int diskIndex, Epoch epoch) {
         return "own" + diskIndex + "." + epoch;
@@ -149,7 +150,7 @@ public final class PairQemuArguments {
         return "gapn" + diskIndex + "." + epoch;
     }
 
-    /** Returns all nodes that a primary adds for its pair, in deletion order. */
+    /** Returns the nodes that a primary adds to sync and replicate a disk, in deletion order. */
     public static List<String> primaryNodeNames(int diskIndex, Epoch epoch) {
         return List.of(
                 quorumNodeName(diskIndex, epoch),
@@ -171,7 +172,6 @@ public final class PairQemuArguments {
         return "tcp:" + endpoint(host, port);
     }
 
-    /** Formats a host and port, enclosing an IPv6 address in brackets. */
     public static String endpoint(String host, int port) {
         return (host.indexOf(':') < 0 ? host : "[" + host + "]") + ":" + port;
     }
@@ -203,7 +203,7 @@ public final class PairQemuArguments {
         return List.of(
                 "mirror0-" + nicIndex,
                 "compare1-" + nicIndex,
-                // Each client must be removed before its server.
+                // Each client socket must be removed before its listening socket.
                 "compare0in-" + nicIndex,
                 "compare0-" + nicIndex,
                 "compareout0-" + nicIndex,
@@ -211,8 +211,8 @@ public final class PairQemuArguments {
     }
 
     /**
-     * Returns the objects in deletion order: the compare object precedes its thread and its
-     * sockets.
+     * Returns the IDs of the QEMU objects that filter a NIC's traffic on the primary, in deletion
+     * order. The compare object must be deleted before its thread and its sockets.
      */
     public static List<String> primaryFilterObjectIds(int nicIndex) {
         return List.of(
@@ -314,8 +314,8 @@ public final class PairQemuArguments {
                                     port,
                                     QemuCommand.exportName(spec, diskIndex, epoch))));
             if (disk.isTpm()) {
-                // Belay writes to this disk at arbitrary times, which would break QEMU's
-                // replication.
+                // The TPM's disk bypasses QEMU's replication. Belay writes to that disk at
+                // arbitrary times, which would break the replication.
                 args.addAll(
                         QemuCommand.topNodeArgs(
                                 diskIndex, QemuCommand.localCopyName(diskIndex, epoch)));
@@ -388,6 +388,7 @@ public final class PairQemuArguments {
 
     // --- The primary's nodes -------------------------------------------------------------------
 
+    /** Returns a node that connects to a disk that the secondary's QEMU exports. */
     public static ObjectNode remoteNode(String nodeName, int diskIndex, PairAddress peerAddress) {
         return QemuCommand.nbdNode(
                 nodeName, peerAddress.host(), peerAddress.nbdPort(), secondaryExportName(diskIndex));
@@ -426,8 +427,8 @@ public final class PairQemuArguments {
     }
 
     /**
-     * Returns a quorum node that acknowledges a write only when both copies have it. With a
-     * threshold of one, the guest would continue alone before the cluster has allowed that.
+     * Returns a quorum node that acknowledges a write only when both copies have it. If one copy
+     * sufficed, the guest could continue without its peer before the cluster has allowed that.
      */
     public static ObjectNode quorumNode(int diskIndex, Epoch epoch, String peerNode) {
         return newQuorumNode(
@@ -449,12 +450,13 @@ public final class PairQemuArguments {
     }
 
     /**
-     * Returns the nodes of a placeholder, which replaces the second child of a quorum node. QEMU
-     * removes a child only if enough children remain for the vote threshold.
+     * Returns the nodes of a placeholder, which stands in for an unavailable disk. A placeholder is
+     * also needed to remove the second child of a quorum node, because QEMU requires that enough
+     * children remain for the vote threshold.
      *
-     * <p>The placeholder accepts flushes. It rejects reads, because the guest would otherwise read
-     * zeroes. It also rejects writes, because no bitmap is recording yet which writes the peer
-     * misses. A rejected write pauses the guest and is retried later.
+     * <p>The placeholder accepts only flushes. It rejects reads, because the guest would otherwise
+     * read zeroes. It rejects writes, because the peer would miss them and no bitmap records missed
+     * writes yet. A rejected write pauses the guest and is retried later.
      */
     public static List<ObjectNode> placeholderNodes(int diskIndex, Epoch epoch, long size) {
         var failingNode =

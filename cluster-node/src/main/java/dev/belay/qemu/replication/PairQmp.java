@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Runs the QMP (QEMU Machine Protocol) commands that inspect and dismantle the replication between
- * a local QEMU and its peer on another server. All commands block and have a timeout.
+ * a local QEMU and its peer on another server. In this class, "node" means a QEMU block node. All
+ * commands block and have a timeout.
  */
 public final class PairQmp {
     public static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(10);
@@ -37,8 +38,8 @@ public final class PairQmp {
     private static final int MAX_PENDING_COMMANDS = 6;
 
     /**
-     * An attempt fails if a connection closes concurrently. That can happen once per connection, so
-     * this limit exceeds the number of connections to the peer.
+     * A {@link #yank} attempt fails if a connection closes concurrently. Each connection can cause
+     * one such failure, so this limit must exceed the number of connections to the peer.
      */
     private static final int MAX_YANK_ATTEMPTS = 20;
 
@@ -61,7 +62,6 @@ public final class PairQmp {
         this.timeout = timeout;
     }
 
-    /** Returns a copy with a different default timeout. */
     public PairQmp withTimeout(Duration newTimeout) {
         return new PairQmp(replicaId, client, newTimeout);
     }
@@ -111,8 +111,8 @@ public final class PairQmp {
 
     /**
      * Closes the matching connections immediately, even if QEMU's main loop is blocked on them.
-     * QEMU rejects the whole command if a listed connection no longer exists, so this method then
-     * queries again and retries.
+     * QEMU rejects the whole command if a listed connection no longer exists. In that case, this
+     * method lists the connections again and retries.
      */
     public void yank(Predicate<JsonNode> filter) {
         for (int attempt = 1; ; attempt++) {
@@ -138,8 +138,8 @@ public final class PairQmp {
     }
 
     /**
-     * Closes the migration connection and the given character devices. They usually all exist, so
-     * QEMU is queried only if it rejects the command.
+     * Closes the migration connection and the given character devices. The first attempt assumes
+     * that all of them exist. If QEMU rejects it, only the existing connections are closed.
      */
     public void yankMigration(List<String> chardevs) {
         var arguments = QmpClient.arguments();
@@ -173,8 +173,8 @@ public final class PairQmp {
     }
 
     /**
-     * Reads the children from the debug block graph. Before QEMU 10.1, no other command reports
-     * them, and VMs managed by libvirt may use such a version.
+     * Implements {@link #blockNodes} for QEMU before 10.1, which libvirt VMs may use. In those
+     * versions, only the debug block graph reports a node's children.
      */
     private Map<String, Map<String, String>> blockNodesFromDebugGraph() {
         var graph = run("x-debug-query-block-graph");
@@ -205,8 +205,9 @@ public final class PairQmp {
 
     /**
      * Returns whether the disk's overlays have been merged into the disk. A secondary starts this
-     * merge when it takes over from the primary. QEMU lists no job for the merge, so only the block
-     * graph shows its state.
+     * merge when it takes over from the primary. QEMU lists no job for the merge, so this method
+     * inspects the children of the disk's replication node, which is named {@code
+     * childs<diskIndex>}.
      */
     public static boolean areOverlaysMerged(Map<String, Map<String, String>> nodes, int diskIndex) {
         var children = nodes.get("childs" + diskIndex);
@@ -243,7 +244,7 @@ public final class PairQmp {
         return Optional.empty();
     }
 
-    /** Lets the primary read and write a small file over NBD. */
+    /** Exports a small local file over NBD, so that the primary can read and write it. */
     public void exportFile(String name, Path file) {
         run(
                 "blockdev-add",
@@ -352,8 +353,8 @@ public final class PairQmp {
     }
 
     /**
-     * Removes the objects that exist. They usually all exist, so QEMU is queried only if it rejects
-     * a deletion.
+     * Removes the given objects. The first attempt assumes that all of them exist. If QEMU rejects
+     * a deletion, the remaining objects are listed and removed.
      */
     public void removeObjects(List<String> ids) {
         try {

@@ -33,6 +33,7 @@ public record PairState(
         this(stage, peer, address, false, 0);
     }
 
+    /** The constant names are stored in the state file. */
     public enum Stage {
         /** The primary is syncing to a secondary or mirror, while its guest keeps running. */
         RAISING(false),
@@ -76,7 +77,10 @@ public record PairState(
         return stage == Stage.LEADING || stage == Stage.FOLLOWING;
     }
 
-    /** Returns whether the sync has completed, so that losing the peer must be handled. */
+    /**
+     * Returns whether the sync has completed. From then on, a loss of the peer must be handled. The
+     * result is always false on a mirror, whose stage does not change when the sync completes.
+     */
     public boolean hasCompletedSync() {
         return isLockstep()
                 || stage == Stage.MIRRORED

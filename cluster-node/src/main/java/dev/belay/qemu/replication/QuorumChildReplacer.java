@@ -7,10 +7,12 @@ import java.util.Map;
 import java.util.function.Predicate;
 
 /**
- * Swaps a placeholder in for a failed child of a QEMU quorum block node, which writes to two disk
- * copies. While the failed child is attached, the node fails the flush that precedes every change
- * to the block graph. The child cannot simply be removed, because the node must have at least as
- * many children as its vote threshold.
+ * Replaces a lost child of a QEMU quorum block node with a placeholder. The quorum node writes to
+ * two children, one for each disk copy.
+ *
+ * <p>The lost child cannot stay: flushing it would fail, and QEMU flushes the quorum node before
+ * every change to the block graph. Nor can the child simply be removed, because the quorum node
+ * would then have fewer children than its vote threshold.
  */
 public final class QuorumChildReplacer {
     private QuorumChildReplacer() {}

@@ -43,7 +43,7 @@ public final class SyncProgressTracker {
         }
     }
 
-    /** Restarts stall detection. Call this when a new phase begins. */
+    /** Restarts stall detection. Call this when the stage moves on to a different kind of work. */
     public void resetStallTimer() {
         lastPosition = -1;
         lastAdvancedAt = TimeMark.now();
@@ -72,7 +72,10 @@ public final class SyncProgressTracker {
         }
     }
 
-    /** Returns false once the position has been unchanged for longer than the stall timeout. */
+    /**
+     * Records the position, and returns false once it has been unchanged for longer than the stall
+     * timeout.
+     */
     public boolean isAdvancing(long position) {
         if (position != lastPosition) {
             lastPosition = position;

@@ -8,11 +8,12 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * A disk sync's slot in one server's queue of bulk transfers. The slot is acquired only if the sync
- * turns out to be large.
+ * Lets a disk sync acquire a slot in one server's queue of bulk transfers. Only large syncs need a
+ * slot.
  *
- * <p>A sync first waits in the receiver's queue, then in the sender's. Each server has a separate
- * queue for incoming syncs, so servers that send to each other cannot deadlock.
+ * <p>A sync first takes a slot on the receiver, and then waits for a slot on the sender. Incoming
+ * and outgoing syncs have separate queues. With a shared queue, two servers that send to each other
+ * could fill all slots with incoming syncs and deadlock.
  */
 public final class SyncTicket implements AutoCloseable {
     private final BulkQueue queue;
@@ -38,7 +39,9 @@ public final class SyncTicket implements AutoCloseable {
         return new SyncTicket(queue, Urgency.BACKGROUND, "verifications", vm);
     }
 
-    /** Blocks like {@link BulkQueue#acquire}. Call it at most once. */
+    /**
+     * Blocks until a slot is free (see {@link BulkQueue#acquire}). Call this method at most once.
+     */
     public void awaitSlot(Consumer<String> waitListener) {
         slot = Optional.of(queue.acquire(urgency, priority, jobDescription, waitListener));
     }

@@ -34,13 +34,13 @@ import org.slf4j.LoggerFactory;
 /**
  * Promotes a lockstep secondary to a standalone replica. All methods block.
  *
- * <p>Most of the work starts as soon as the primary is lost, while the cluster is still deciding
- * which replica continues. Until the secondary is selected, its guest stays paused and its output
- * is blocked. If the primary is selected, the secondary is killed and its disks are synced again,
- * so the preparation does no harm.
+ * <p>Most of the work is preparation. It starts as soon as the primary is lost, while the cluster
+ * is still deciding which replica continues. Until the secondary is selected, its guest stays
+ * paused and its output is blocked. The preparation does no harm if the primary is selected
+ * instead, because the secondary is then killed and its disks are synced again.
  *
- * <p>Clients wait during a takeover. QEMU's monitor reads commands one byte at a time, at about 20
- * microseconds per byte, so this class sends as few commands as possible.
+ * <p>This class sends as few QEMU commands as possible, because each command prolongs the outage.
+ * QEMU's monitor reads commands one byte at a time, at about 20 microseconds per byte.
  */
 public final class Takeover {
     private static final Logger log = LoggerFactory.getLogger(Takeover.class);
@@ -57,8 +57,8 @@ public final class Takeover {
             List.of(new Command("query-migrate"), new Command("query-status"));
 
     /**
-     * These commands end lockstep, which makes QEMU start the guest, and then pause the guest at
-     * once. If QEMU starts the guest only after the "stop", a later status check pauses it.
+     * QEMU starts the guest when lockstep ends, and "stop" pauses the guest again. If "stop"
+     * arrives before the guest has started, a later status check pauses the guest instead.
      */
     private static final List<Command> TAKEOVER_COMMANDS =
             Stream.concat(
@@ -82,8 +82,8 @@ public final class Takeover {
     private boolean isClosed;
 
     /**
-     * Whether preparation has been attempted. A retry must query QEMU to find out how far that
-     * attempt got. Guarded by the lock.
+     * If this flag is set, the next attempt must query QEMU to find out how far the earlier attempt
+     * got. Guarded by the lock.
      */
     private boolean wasPreparationAttempted;
 
@@ -121,15 +121,18 @@ public final class Takeover {
     }
 
     /**
-     * Prepares the takeover unless it is already prepared, and can be retried after a failure. The
-     * caller must hold the lock.
+     * Prepares the takeover unless it is already prepared. This method can be retried after a
+     * failure. The caller must hold the lock.
      *
      * <p>Each disk has overlay files that hold the writes since the last checkpoint. When lockstep
-     * ends, QEMU merges them into the disk and then lets the guest write to the disk directly. If
-     * QEMU crashes during the merge, a marker file ensures that the merge is repeated when the VM
-     * next starts. Repeating it would overwrite any direct writes, so the guest stays paused until
-     * the marker is removed, however long that takes. The guest may run for a few milliseconds
-     * before it is paused, but its output is blocked.
+     * ends, QEMU merges the overlays into the disk and then lets the guest write to the disk
+     * directly. If QEMU crashes during the merge, a marker file ensures that the merge is repeated
+     * when the VM next starts.
+     *
+     * <p>The guest stays paused until the marker is cleared, because a repeated merge would
+     * overwrite the guest's direct writes. If the merge fails, the marker remains and the guest
+     * resumes on the overlays. The pause may take effect a few milliseconds after lockstep ends.
+     * The guest's output is blocked during that gap.
      */
     private OverlayMerge prepareLocked(LapTimer lapTimer) throws IOException {
         if (isClosed) {
@@ -141,22 +144,23 @@ public final class Takeover {
         }
         GuestPriority.boost(replica);
         var longTimeoutQmp = qmp.withTimeout(TAKEOVER_TIMEOUT);
-        // Only this class ends lockstep, so the first attempt need not query QEMU.
+        // On the first attempt, there is no need to query a QEMU that has reported lockstep. It
+        // must still be in lockstep, because only this class ends lockstep.
         var merge =
                 new OverlayMerge(longTimeoutQmp, !wasPreparationAttempted && lockstepObserved.getAsBoolean());
         wasPreparationAttempted = true;
         lockOutPrimary(longTimeoutQmp);
-        // This must follow the lockout, because enabling flushes waits for the requests in flight,
-        // and a dead primary may have left a request incomplete.
+        // Enable flushes only after the primary is disconnected. Enabling them waits for all disk
+        // requests in flight, and a dead primary would never complete a partly sent request.
         UnflushedOverlays.enableFlushes(replica, diskCopies.paths(), longTimeoutQmp);
         merge.writeMarkers();
         lapTimer.lap("locked out the other server");
         merge.pauseGuestIfRunning(endLockstep(longTimeoutQmp, merge.isInLockstep));
         lapTimer.lap("took over");
-        // Check again, because QEMU may have started the guest only after the previous check.
+        // Check again, because QEMU may have started the guest since the previous check.
         merge.pauseGuestIfRunning(longTimeoutQmp.runState());
-        // Attach to the bridges only now, when both the pause and the packet filter keep the guest
-        // from transmitting.
+        // Only now is it safe to attach the taps to their bridges: both the pause and the packet
+        // filter keep the guest from transmitting.
         Await.runConcurrently(merge::awaitMergedOrFailed, replica::attachTapsToBridges);
         lapTimer.lap("committed the latest writes to disk");
         preparedMerge = merge;
@@ -234,11 +238,12 @@ public final class Takeover {
      */
     private void lockOutPrimary(PairQmp longTimeoutQmp) throws IOException {
         Await.runConcurrently(
-                // Otherwise QEMU would keep waiting for a hung or unreachable primary.
+                // Close the connections to the primary, or QEMU would keep waiting if the primary
+                // is hung or unreachable.
                 () -> qmp.yankMigration(idsForAllNics(PairQemuArguments::secondaryChardevs)),
                 () -> {
-                    // A primary that is still alive could write to the disk copy through the NBD
-                    // server.
+                    // Stop the NBD server, through which a surviving primary could write to the
+                    // disk copy.
                     qmp.tryRun("nbd-server-stop", QmpClient.arguments(), PairQmp.DEFAULT_TIMEOUT);
                     // Remove the redirectors to the primary. From now on, output is blocked only at
                     // the tap.
@@ -353,14 +358,13 @@ public final class Takeover {
         }
 
         /**
-         * Pauses a running guest. A guest that has panicked or is waiting for a disk is already
-         * stopped.
+         * A guest that has panicked or is waiting for a disk is already stopped, and is left alone.
          */
         private void pauseGuestIfRunning(String status) {
             if (status.equals("running")) {
                 qmp.run("stop");
             }
-            // An earlier attempt or node process may have paused the guest.
+            // An earlier attempt may have paused the guest, possibly before this process restarted.
             mustResumeGuest |= status.equals("running") || status.equals("paused");
         }
 
@@ -371,7 +375,6 @@ public final class Takeover {
             }
         }
 
-        /** Waits until every merge has completed or failed. */
         private void awaitMergedOrFailed() throws IOException {
             for (var lastLogTime = TimeMark.now(); !unmergedDisks.isEmpty(); ) {
                 if (!replica.isRunning()) {

@@ -14,11 +14,13 @@ import java.util.LinkedHashMap;
 import java.util.stream.Stream;
 
 /**
- * Disables flushes of a lockstep secondary's overlays, the files that hold its writes since the
- * last checkpoint. QEMU empties the overlays at each checkpoint, which normally costs eight flushes
- * per disk while the guest is paused. The overlays need to be durable only after the secondary
- * takes over (safety.md 18), so flushing stays off until then. A marker file preserves this state
- * across node restarts.
+ * Disables flushes of a lockstep secondary's overlays. Overlays are the files that hold the
+ * secondary's writes since the last checkpoint. QEMU empties the overlays at each checkpoint, which
+ * normally costs eight flushes per disk while the guest is paused.
+ *
+ * <p>The overlays need to be durable only after the secondary takes over (safety.md 18), so
+ * flushing stays off until then. A marker file lets a restarted Belay process detect that flushing
+ * is off.
  */
 public final class UnflushedOverlays {
     /**
@@ -39,7 +41,7 @@ public final class UnflushedOverlays {
         }
     }
 
-    /** Returns the file node for the named overlay. */
+    /** Returns the options of the QEMU block node for the overlay's file. */
     static ObjectNode blockdevOptions(ReplicaFiles files, String overlayName, Path file) {
         return Files.exists(files.unflushedMarker())
                 ? namedBlockdevOptions(overlayName, file, true)

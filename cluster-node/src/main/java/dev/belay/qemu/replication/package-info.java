@@ -1,5 +1,6 @@
 /**
- * QEMU commands, stored state and progress reports that mirroring, migration and lockstep share.
+ * Code shared by mirroring, migration and lockstep: QEMU commands, stored state and progress
+ * reports.
  */
 @NullMarked
 package dev.belay.qemu.replication;

@@ -6,8 +6,8 @@ import java.net.UnknownHostException;
 import java.nio.file.Path;
 
 /**
- * Permission for a sandboxed process to use one file or socket. The format is described in {@code
- * deployment/leash/README.md}.
+ * Permission for a sandboxed process to use one file or socket. The valid kinds and targets are
+ * described in {@code deployment/leash/README.md}.
  */
 public record AccessGrant(String kind, String target) {
     public AccessGrant {

@@ -14,17 +14,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A file that lists the files and sockets which a confined (sandboxed) process may open. Grants are
+ * The allowlist of files and sockets that a confined (sandboxed) process may open. Grants are
  * grouped by purpose, and each group is replaced as a whole. If the process is not confined, the
- * list file does not exist and updates have no effect. This class is thread-safe.
+ * allowlist file does not exist and updates have no effect. This class is thread-safe.
  */
 public record AccessGrants(Path file) {
     private static final Logger log = LoggerFactory.getLogger(AccessGrants.class);
     private static final Object WRITE_LOCK = new Object();
 
     public boolean isConfined() {
-        // Unlike Files.exists, this is true if the check itself fails. An I/O error must not cause
-        // a process to run unconfined as root.
+        // Files.exists would return false on an I/O error, and the process would then run
+        // unconfined as root. With !notExists, an I/O error counts as confined.
         return !Files.notExists(file);
     }
 

@@ -24,9 +24,10 @@ import java.util.regex.Pattern;
  * tail of its console log is saved. Only the latest saved log of each VM is kept.
  */
 public final class ConsoleLogs {
-    /** Saved logs are stored on a RAM-backed file system. */
+    /** The number of saved logs is limited because they are stored in RAM. */
     private static final int MAX_SAVED_LOGS = 64;
 
+    /** The VM's name and its epoch, a number that increases with each start of the VM. */
     private static final Pattern SAVED_LOG_NAME =
             Pattern.compile("([a-z][a-z0-9-]{0,39})\\.e(\\d{1,18})");
 
@@ -108,7 +109,7 @@ public final class ConsoleLogs {
         return listSavedLogs(directory, Optional.of(vm));
     }
 
-    /** Lists the saved logs, newest first. */
+    /** Lists the saved logs of the given VM, or of all VMs if none is given, newest first. */
     private static List<Path> listSavedLogs(Path directory, Optional<VmName> vm)
             throws IOException {
         if (!Files.isDirectory(directory)) {
@@ -135,7 +136,8 @@ public final class ConsoleLogs {
     }
 
     /**
-     * Returns the end of the log, preceded by the end of the rotated log if the size limit allows.
+     * Returns the tail of the log. If the size limit leaves room, the tail of the previous
+     * (rotated) log is prepended.
      */
     private static byte[] readTail(Path log) throws IOException {
         var tail = readTail(log, ConsoleLog.MAX_BYTES);

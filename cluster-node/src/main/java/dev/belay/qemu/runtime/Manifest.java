@@ -19,9 +19,8 @@ import java.util.Optional;
  * Lists the processes and resources of a replica, which is one VM's instance on this server. A
  * replica either runs the guest or is a mirror, which only stores copies of the disks.
  *
- * <p>The manifest is written before any resource is created, and deleted after all are released.
- * Belay can therefore find them all after a crash.
- *
+ * <p>The manifest lets Belay find every resource after a crash. It is written before the first
+ * resource is created, and deleted after the last is released.
  * @param bootId the kernel's boot ID when the processes were started
  * @param qemu empty if QEMU has not started yet or the replica is a mirror
  * @param storage the storage daemon; empty until it has started, or if there are no disks
@@ -45,9 +44,16 @@ public record Manifest(
         Optional<WatchedProcess> tpm) {
 
     public enum Phase {
-        /** The guest has never run. If Belay crashes in this phase, the replica is discarded. */
+        /**
+         * The start is incomplete. A QEMU guest has never run, but a Xen guest may just have been
+         * resumed. If Belay crashes in this phase, the replica is discarded.
+         */
         STARTING,
-        /** The start is complete, and QEMU (if any) has been told to run the guest. */
+        /**
+         * The replica is set up. This phase is stored just before QEMU receives {@code cont}, or
+         * just after a Xen guest is resumed. A secondary or mirror enters it when it is ready for
+         * its primary.
+         */
         RUNNING,
         /** All processes have exited. */
         ENDED
@@ -83,15 +89,15 @@ public record Manifest(
 
     /**
      * Returns the process whose exit terminates the replica: QEMU, or the storage daemon of a
-     * mirror.
+     * mirror or Xen guest.
      */
     public Optional<WatchedProcess> mainProcess() {
         return qemu.or(() -> storage);
     }
 
     /**
-     * Returns true if the replica has only disk copies and no guest. Valid only for a running
-     * replica.
+     * Returns true if the replica has no QEMU, which is the case for a mirror and also for a Xen
+     * guest. Valid only for a running replica.
      */
     public boolean isMirror() {
         return qemu.isEmpty();
@@ -101,7 +107,6 @@ public record Manifest(
         return isMirror() ? Role.STORAGE : Role.QEMU;
     }
 
-    /** Returns the name of {@link #mainProcess} for use in messages. */
     public String mainProcessName() {
         if (spec.runsOnXen()) {
             return "the Xen guest";
@@ -121,17 +126,14 @@ public record Manifest(
         return ManifestBuilder.builder(this).storage(Optional.of(process)).build();
     }
 
-    /**
-     * Removes the storage daemon from the manifest. This is used when the guest has switched to
-     * another server's disks.
-     */
+    /** Removes the storage daemon, after the guest has switched to another server's disks. */
     public Manifest withoutStorage() {
         return ManifestBuilder.builder(this).storage(Optional.empty()).build();
     }
 
     /**
-     * Returns true if the guest has switched away from the local disks. Accessing them may block
-     * forever.
+     * Returns true if the guest has switched away from the local disks. Any access to those disks
+     * may then block forever.
      */
     public boolean hasAbandonedLocalDisks() {
         return storage.isEmpty() && nbdPort != 0;
@@ -142,8 +144,8 @@ public record Manifest(
     }
 
     /**
-     * Replaces the spec. This is needed before the guest migrates to a mirror, because the VM's
-     * ISOs may have changed since the mirror started.
+     * Replaces the spec. A mirror's spec must be updated before the guest migrates to the mirror's
+     * server, because the VM's ISOs may have changed since the mirror started.
      */
     public Manifest withSpec(VmSpec newSpec) {
         return ManifestBuilder.builder(this).spec(newSpec).build();
@@ -190,12 +192,12 @@ public record Manifest(
     }
 
     /**
-     * Writes the file atomically. No fsync is needed, because the manifest must survive a JVM crash
-     * but not a reboot.
+     * Writes the file atomically, so that it survives a JVM crash. There is no fsync, because the
+     * manifest need not survive a reboot.
      */
     public void write(Path file) throws IOException {
         var tempFile = file.resolveSibling(file.getFileName() + ".tmp");
-        // The specification may contain passwords.
+        // Restrict the permissions, because the specification may contain passwords.
         if (Files.notExists(tempFile)) {
             Files.createFile(
                     tempFile,

@@ -18,6 +18,7 @@ public record ProcessId(long pid, long startTicks) {
     public static final ProcessId NONE = new ProcessId(0, 0);
 
     private static final int STATE_INDEX = 0;
+    /** An index into the result of {@link #readStat}, which begins at field 3. */
     private static final int START_TICKS_INDEX = 19;
 
     public static Optional<ProcessId> of(long pid) {
@@ -47,7 +48,10 @@ public record ProcessId(long pid, long startTicks) {
         }
     }
 
-    /** Sends SIGKILL. {@link ProcessHandle} rechecks the start time before it signals. */
+    /**
+     * Sends SIGKILL. {@link ProcessHandle} rechecks the start time before it signals, which guards
+     * against PID reuse.
+     */
     public void kill() {
         if (isAlive()) {
             ProcessHandle.of(pid).filter(_ -> isAlive()).ifPresent(ProcessHandle::destroyForcibly);
@@ -55,8 +59,8 @@ public record ProcessId(long pid, long startTicks) {
     }
 
     /**
-     * Returns the fields of the stat file that follow the command name. That name may contain
-     * spaces and parentheses.
+     * Returns the fields of the stat file that follow the command name. The name may contain spaces
+     * and parentheses, so the line is split only after its last ')'.
      */
     private static Optional<String[]> readStat(long pid) {
         try {

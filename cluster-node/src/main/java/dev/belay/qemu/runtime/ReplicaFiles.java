@@ -18,9 +18,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The runtime directory of a replica (one VM's instance on this server) and the files in it. The
- * epoch is the instance's sequence number. Some files are used only while the replica is paired
- * with a peer on another server; the primary of a pair replicates the VM to the secondary.
+ * The runtime directory of a replica (one VM's processes on this server) and the files in it. The
+ * epoch distinguishes successive replicas of the VM. Some files exist only while the replica is
+ * paired with a peer on another server.
  */
 public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     private static final Logger LOG = LoggerFactory.getLogger(ReplicaFiles.class);
@@ -90,7 +90,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /**
-     * Returns the file that stores the replica's role in its pair. It does not exist while the
+     * Returns the file that stores the state of the replica's pairing. It does not exist while the
      * replica is unpaired.
      */
     public Path pairStateFile() {
@@ -102,7 +102,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return dir.resolve("missed-" + peerEpoch);
     }
 
-    /** Returns a socket that connects QEMU's network filters on a primary. */
+    /** Returns a socket through which a primary's QEMU network filters connect to each other. */
     public Path filterSocket(String name) {
         return dir.resolve(name);
     }
@@ -132,6 +132,7 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         return (role == Role.QEMU ? qemuSocketDir() : dir).resolve(role.baseName + ".qmp");
     }
 
+    /** Returns the link to the separate directory of a QEMU that libvirt launched. */
     public Path libvirtLink() {
         return dir.resolve("libvirt");
     }
@@ -141,8 +142,8 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /**
-     * A QEMU launched by libvirt gets a separate directory, because it must not access the manifest
-     * or the watchdog sockets.
+     * A QEMU launched by libvirt must not access the manifest or the watchdog sockets in the
+     * replica's directory. Such a QEMU gets a separate directory for its own sockets.
      */
     private Path qemuSocketDir() {
         return libvirtStartDirectory().map(StartDirectory::path).orElse(dir);
@@ -233,8 +234,8 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
     }
 
     /**
-     * Deletes the directory, and the VM's directory if that becomes empty. The last serial console
-     * output is saved first.
+     * Saves the last serial console output, and then deletes the replica's directory. Also deletes
+     * the VM's directory if it is now empty.
      */
     public void delete() throws IOException {
         try {
@@ -244,7 +245,8 @@ public record ReplicaFiles(Path dir, VmName vm, Epoch epoch) {
         }
         if (Files.isDirectory(dir)) {
             try (var files = Files.list(dir)) {
-                // Delete the manifest last so that it describes anything left over after a crash.
+                // Delete the manifest last, so that it still describes the remaining files if a
+                // crash interrupts the deletion.
                 for (var file : files.filter(f -> !f.equals(manifest())).toList()) {
                     Directories.delete(file);
                 }

@@ -20,7 +20,9 @@ public final class ReplicaLogRotator implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(ReplicaLogRotator.class);
     private static final Duration CHECK_INTERVAL = Duration.ofSeconds(5);
 
-    /** Applies to both the current and the rotated file. */
+    /**
+     * The size above which a log is rotated, and the number of bytes that the rotated file keeps.
+     */
     static final long MAX_FILE_BYTES = 1024 * 1024;
 
     private final Path runDir;

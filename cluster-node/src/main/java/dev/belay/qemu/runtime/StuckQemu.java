@@ -8,9 +8,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * Tracks a QEMU process that was killed but cannot exit, because it is blocked on a hung disk. Its
- * pending writes may complete at any time, and no file lock guards against them. The VM's local
- * files must therefore not be reused until the process has exited (safety.md 19).
+ * Tracks a QEMU process that was killed but cannot exit, because it is blocked on a hung disk. The
+ * VM's local files must not be reused until the process has exited (safety.md 19). Until then, the
+ * process's pending writes may still modify those files, and no file lock prevents that.
  */
 public final class StuckQemu {
     private StuckQemu() {}
@@ -19,6 +19,7 @@ public final class StuckQemu {
         DurableFile.write(markerFile(files), StoredJson.MAPPER.writeValueAsString(qemu));
     }
 
+    /** Throws if a QEMU that was marked as stuck is still alive. Otherwise removes the marker. */
     public static void requireExited(ReplicaFiles files) throws IOException {
         var marker = markerFile(files);
         if (Files.notExists(marker)) {

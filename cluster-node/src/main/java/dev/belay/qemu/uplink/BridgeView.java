@@ -31,16 +31,16 @@ public record BridgeView(
         Optional<Link> clusterLink,
         boolean failoverAllowed,
         Map<String, Boolean> gatewayReachability) {
-    /** These devices lead to a guest or container, so they are not detected as uplinks. */
+    /** Devices of these kinds lead to a guest or container. Uplink detection ignores them. */
     private static final Set<String> GUEST_DEVICE_KINDS = Set.of("tun", "veth");
 
     /**
-     * Belay's encrypted tunnel device also has the cluster address, but is not the physical link to
-     * the cluster network.
+     * Belay's WireGuard device also has the cluster address, but is not the physical link to the
+     * cluster network.
      */
     private static final String ENCRYPTION_DEVICE = "belay0";
 
-    /** Names with other characters are never used in commands. */
+    /** A device name must match this pattern to be used in a command. */
     private static final Pattern SAFE_NAME = Pattern.compile("[A-Za-z0-9_.:@+-]+");
 
     /**
@@ -126,8 +126,9 @@ public record BridgeView(
     }
 
     /**
-     * Returns whether the bridge's guests use another server's uplink. If they do, the gateway is
-     * known to work, so a failed local probe means that the local uplink is at fault.
+     * Returns whether the bridge's guests use another server's uplink. If they do, that server can
+     * reach the gateway. A failure to reach it from this server then means that the local uplink is
+     * faulty.
      */
     private boolean isFailedOver(String bridge) {
         return !taps(tapNames.failoverBridge(bridge)).isEmpty();
@@ -139,7 +140,6 @@ public record BridgeView(
                 .formatted(bridge.name(), candidates.isEmpty() ? "" : ": " + candidates);
     }
 
-    /** Returns the bridge's ports that could be its uplink. */
     public List<Link> uplinkCandidates(Link bridge) {
         var configuredUplink = configuredUplinks.get(bridge.name());
         var ports = ports(bridge).stream().filter(port -> !port.name().startsWith(tapNames.prefix()));

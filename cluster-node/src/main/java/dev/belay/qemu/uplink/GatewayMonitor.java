@@ -34,7 +34,7 @@ final class GatewayMonitor implements AutoCloseable {
      */
     private static final int MAX_MISSED_PROBES = 4;
 
-    /** The kernel's routing table. Addresses are hexadecimal, in native byte order. */
+    /** Addresses in this file are hexadecimal, in native byte order. */
     private static final Path ROUTING_TABLE_FILE = Path.of("/proc/thread-self/net/route");
 
     private static final String UNSPECIFIED_ADDRESS = "00000000";
@@ -77,8 +77,9 @@ final class GatewayMonitor implements AutoCloseable {
     }
 
     /**
-     * Maps each bridge to whether its gateway responds. Many gateways ignore these probes, so a
-     * bridge is included only after its gateway has replied at least once.
+     * Maps each bridge to whether its gateway responds. A bridge is included only after its gateway
+     * has replied at least once. Many gateways never answer these probes, and would otherwise
+     * appear to have failed.
      */
     Map<String, Boolean> reachability() {
         return reachability;
@@ -92,8 +93,8 @@ final class GatewayMonitor implements AutoCloseable {
 
     /**
      * Probes all gateways concurrently and waits once for all replies, so that detection time does
-     * not grow with the number of bridges or timeouts. Fast detection matters because TCP's
-     * exponential backoff can double the outage that clients see.
+     * not grow with the number of bridges. Fast detection matters because TCP's exponential backoff
+     * can double the outage that clients see.
      */
     void probeAll(Prober prober, Runnable awaitReplies) {
         var view = bridgeViewSupplier.get();

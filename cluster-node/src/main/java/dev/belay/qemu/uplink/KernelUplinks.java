@@ -44,15 +44,21 @@ import org.slf4j.LoggerFactory;
  *          br0 - eth0 (failed)
  * </pre>
  *
- * <p>The failover bridge contains only the guests' taps and the tunnel. A frame therefore never has
- * two paths, so no loop can form, even if the uplink recovers, a port is added to the original
- * bridge, a node process dies, or firewall rules are flushed. The administrator's configuration is
- * not changed. All state is kept in the kernel: a restarted node finds the active failovers by
- * inspecting the devices.
+ * <p>The failover bridge contains only the guests' taps and the tunnel. No loop can form, because
+ * the tunnel is that bridge's only path to the network. This holds even if the uplink recovers, a
+ * port is added to the original bridge, a node process dies, or firewall rules are flushed.
+ *
+ * <p>The administrator's configuration is not changed. All state is kept in the kernel: a restarted
+ * node finds the active failovers by inspecting the devices.
+ *
  */
 public final class KernelUplinks implements Uplinks, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(KernelUplinks.class);
     private static final Duration NETLINK_TIMEOUT = Duration.ofSeconds(5);
+    /**
+     * A tunnel's device alias records its failover ("detour"): bridge, borrower, lender and tunnel
+     * ID.
+     */
     private static final String ALIAS_FORMAT = "belay-detour %s %s %s %d";
     private static final Pattern ALIAS_PATTERN =
             Pattern.compile(
@@ -62,9 +68,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
 
     /**
      * The configuration of uplink failover.
-     *
-     * @param uplinks the uplink port by bridge; detected for unlisted bridges
-     * @param gateways the gateway by bridge; detected for unlisted bridges
+     * @param uplinks each bridge's uplink; detected automatically for unlisted bridges
+     * @param gateways each bridge's gateway; detected automatically for unlisted bridges
      * @param addressLookup returns a server's address on the cluster network
      * @param port the UDP port of all tunnels
      */
@@ -116,8 +121,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     /**
-     * Builds a view. The calling thread must be in the server's network namespace, or the cluster
-     * device is not found.
+     * Builds a snapshot of the bridges and their uplinks. Call this in the server's network
+     * namespace; elsewhere, the link to the cluster network is not found.
      */
     private BridgeView buildView(List<Link> links) {
         return new BridgeView(
@@ -172,8 +177,7 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     /**
-     * Queues a task that runs with a fresh snapshot, because the cached view may lag behind the
-     * kernel.
+     * Queues a task that runs with a fresh view, because the cached view may lag behind the kernel.
      */
     private <T> CompletionStage<T> submit(LinkTask<T> task) {
         return CompletableFuture.supplyAsync(
@@ -202,8 +206,8 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
     }
 
     /**
-     * Queues a change and then announces the guests' new location. Otherwise, the switches would
-     * keep using the old path for minutes.
+     * Queues a change and then announces the guests' new location. Without the announcement, the
+     * switches would keep using the old path for minutes.
      */
     private CompletionStage<Void> submitAndAnnounce(LinkChange change) {
         return submit(
@@ -217,6 +221,10 @@ public final class KernelUplinks implements Uplinks, AutoCloseable {
                 .thenAccept(_ -> {});
     }
 
+    /**
+     * Returns the failovers that are recorded in the tunnels' aliases, and deletes any incomplete
+     * tunnel.
+     */
     @Override
     public CompletionStage<List<UplinkFailover>> existingFailovers() {
         return submit((freshView, editor) -> {

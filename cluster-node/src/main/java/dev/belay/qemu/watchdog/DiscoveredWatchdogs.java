@@ -13,12 +13,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a running VM alive after a Belay restart, until Belay has reattached to it.
+ * Extends the watchdog deadlines of a VM that Belay finds running after a node restart, until Belay
+ * has reattached to the VM.
  *
  * <p>Each of the VM's processes has a watchdog, whose deadline must be extended whenever the
- * server's lease is renewed. If an extension is late, the watchdog pauses the VM, or kills it if it
- * has a shared disk. This class therefore reads only two fields of the {@link Manifest}, because
- * full deserialization is slow in a new JVM.
+ * server's lease is renewed. If an extension is late, the watchdog pauses the VM, or kills it if
+ * the VM has a shared disk. Deserializing the whole {@link Manifest} could take too long in a new
+ * JVM, so this class reads only two of its fields.
  */
 public final class DiscoveredWatchdogs {
     private static final Logger log = LoggerFactory.getLogger(DiscoveredWatchdogs.class);
@@ -65,9 +66,9 @@ public final class DiscoveredWatchdogs {
     }
 
     /**
-     * Extends the deadlines, provided that the lease was granted to the same incarnation
-     * (generation number) of this server that started the VM (safety.md 9). This method does not
-     * block, and does not resume paused processes.
+     * Extends the deadlines, unless this server's incarnation (generation number) has changed since
+     * it started the VM (safety.md 9). This method does not block, and does not resume paused
+     * processes.
      */
     public void extendDeadline(Incarnation grantedIncarnation, long deadline) {
         if (grantedIncarnation.equals(incarnation)) {

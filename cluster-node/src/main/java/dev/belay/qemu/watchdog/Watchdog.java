@@ -32,21 +32,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Client for one watchdog process ({@code belay-leash}), which runs QEMU or a helper program as its
- * child.
+ * Client for one watchdog process ({@code belay-leash}), which normally runs QEMU or a helper
+ * program as its child.
  *
- * <p>A server may run VMs only while it holds a lease from the cluster, and each lease renewal
- * extends the watchdog's deadline. If the deadline is not extended, the watchdog pauses or kills
- * its child, even if this JVM has hung or died (safety.md 9).
+ * <p>The watchdog's deadline is extended whenever the cluster renews the server's lease, or a
+ * lockstep peer vouches for the VM. If the deadline is not extended, the watchdog pauses or kills
+ * its child, even if this JVM has hung or died (safety.md 9). All times are CLOCK_BOOTTIME values
+ * in nanoseconds.
  */
 public final class Watchdog {
     private static final Logger log = LoggerFactory.getLogger(Watchdog.class);
     private static final Duration REPLY_TIMEOUT = Duration.ofSeconds(2);
 
     /**
-     * How long before the deadline a watchdog pauses its child: 3 x the default {@link
-     * QemuSettings#killBudget}. If another budget is configured, {@link #isPaused} becomes true
-     * slightly early or late.
+     * How long before the deadline a watchdog is assumed to pause its child. The value is three
+     * times the default {@link QemuSettings#killBudget}. If a different kill budget is configured,
+     * {@link #isPaused} becomes true slightly early or late.
      */
     private static final long PAUSE_LEAD_NANOS = 750_000_000L;
 
@@ -83,10 +84,8 @@ public final class Watchdog {
     }
 
     /**
-     * Returns true if the watchdog has reported a pause, or if it is due to have paused the child
-     * by now.
-     *
-     * @param now the current CLOCK_BOOTTIME
+     * Returns true if the watchdog has reported a pause, or if the deadline is so close that the
+     * watchdog should already have paused the child.
      */
     public boolean isPaused(long now) {
         long deadline = desiredDeadline.get();
@@ -94,9 +93,9 @@ public final class Watchdog {
     }
 
     /**
-     * Makes the watchdog pause the child at the deadline instead of killing it. This method blocks.
-     *
-     * @return false if the watchdog will still kill the child
+     * Makes the watchdog pause the child, rather than kill it, if the deadline is not extended.
+     * This method blocks.
+     * @return whether the watchdog accepted the change
      */
     public boolean enablePausing() {
         try {
@@ -122,8 +121,8 @@ public final class Watchdog {
     }
 
     /**
-     * Asynchronously sets TCP_NODELAY on the child's connections, so that small messages are sent
-     * immediately.
+     * Asynchronously sets TCP_NODELAY on the child's connections, using the watchdog's "hurry"
+     * command.
      */
     public void enableTcpNoDelay() {
         SEND_EXECUTOR.execute(() -> {
@@ -153,9 +152,8 @@ public final class Watchdog {
 
     /**
      * Starts the program under a watchdog, which enforces the deadline from the outset. This method
-     * blocks, usually briefly. If the deadline passes during the launch on a busy server, the
-     * launch is retried with the latest deadline.
-     *
+     * blocks, usually briefly. On a busy server, the deadline may pass during the launch. The
+     * launch is then retried with the latest deadline.
      * @param leaseDeadline supplies the latest deadline, and throws if the lease has expired
      * @param environment additions to the program's environment, as NAME=VALUE
      */
@@ -263,8 +261,8 @@ public final class Watchdog {
     }
 
     /**
-     * Returns an {@code env} command prefix. Its variables affect only the child, because the
-     * watchdog is statically linked.
+     * Returns an {@code env} command prefix. Its variables affect only the child: the watchdog is
+     * statically linked and ignores them.
      */
     private static List<String> envCommand(QemuSettings settings, Role role) {
         var command = new ArrayList<>(List.of("env"));
@@ -340,7 +338,7 @@ public final class Watchdog {
             sending.set(false);
         }
         if (succeeded && hasUnsentDeadline()) {
-            // A new deadline arrived after the loop ended but before the flag was cleared.
+            // A new deadline arrived after the loop ended but before {@code sending} was cleared.
             extendDeadline(desiredDeadline.get());
         }
     }

@@ -10,13 +10,17 @@ import java.util.Optional;
 /**
  * The contents of the status file in which a {@link Watchdog} records the state of its child
  * process.
- *
+ * @param childStartTicks the child's start time, in clock ticks since boot
  * @param state {@code running}, {@code exited:N}, {@code signalled:N}, {@code expired} (killed
- *     because the server's lease expired) or {@code gone} (launched by libvirt and exited with an
- *     unknown status)
+ * because the server's lease expired) or {@code gone} (exited, but the status is unknown because
+ * libvirt launched the process)
  */
 public record WatchdogStatus(long watchdogPid, long childPid, long childStartTicks, String state) {
 
+    /**
+     * Returns empty if the file is missing or malformed. The watchdog program is called "leash",
+     * and stores its PID under that key.
+     */
     public static Optional<WatchdogStatus> read(Path file) {
         Map<String, String> values = new HashMap<>();
         try {

@@ -114,6 +114,7 @@ class LoginTest {
 
     /**
      * A user may paste the whole invitation message into the web console, which sends it unchanged.
+     * The part after the dot is a certificate fingerprint.
      */
     @ParameterizedTest
     @ValueSource(

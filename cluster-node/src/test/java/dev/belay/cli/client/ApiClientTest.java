@@ -27,14 +27,18 @@ class ApiClientTest {
                 .timeout();
     }
 
-    /** JDK 26 would close the stream when the request timeout expires. */
+    /** With a request timeout, JDK 26 would close the stream when the timeout expires. */
     @Test
     void streamingRequestHasNoTimeout() {
         assertThat(requestTimeout(ApiClient.NO_TIMEOUT)).isEmpty();
         assertThat(requestTimeout(Duration.ofSeconds(40))).hasValue(Duration.ofSeconds(40));
     }
 
-    /** The first TLS handshake of a newly started node can be slow on a busy server. */
+    /**
+     * The arguments of {@code chooseConnectTimeout} are whether another node can be tried, and
+     * whether HTTPS is used. HTTPS always gets the long timeout, because the first TLS handshake of
+     * a newly started node can be slow on a busy server.
+     */
     @Test
     void usesShortConnectTimeoutOnlyWithFallbackNodeAndPlainHttp() {
         assertThat(ApiClient.chooseConnectTimeout(true, false)).isEqualTo(Duration.ofSeconds(1));
@@ -49,8 +53,8 @@ class ApiClientTest {
         reservation.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
         var address = (InetSocketAddress) reservation.getLocalSocketAddress();
         var url = URI.create("http://127.0.0.1:" + address.getPort());
-        // The client looks for a node process by its command line. This dummy process poses as a
-        // node that is not listening yet.
+        // The client waits only if it finds a node process, which it recognizes by the command
+        // line. This dummy process poses as a node that is not listening yet.
         var process =
                 new ProcessBuilder("sh", "-c", "read end", "dev.belay.Main", "node", "x").start();
         try (var client = new ApiClient(List.of(url), Optional.empty(), Optional.empty())) {

@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
+/**
+ * A limit has an optional explicit timeout and a default timeout, in seconds. The flag of {@code
+ * isExceeded} says whether a disk is being copied.
+ */
 class WaitLimitTest {
     private static final Duration DAY = Duration.ofDays(1);
 

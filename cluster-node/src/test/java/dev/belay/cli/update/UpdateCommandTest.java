@@ -59,8 +59,8 @@ class UpdateCommandTest {
     }
 
     /**
-     * This node has acknowledged the next cluster version, which may take effect as soon as the
-     * other nodes do the same.
+     * The next cluster version may take effect as soon as all nodes have acknowledged it. The
+     * previous release does not support that version, so a rollback is no longer safe.
      */
     @Test
     void refusesRollbackAfterNodeAcknowledgedNextVersion(@TempDir Path home) throws IOException {
@@ -74,6 +74,10 @@ class UpdateCommandTest {
         assertThat(home.resolve("current")).doesNotExist();
     }
 
+    /**
+     * Installs 0.2.0 and 0.3.0. A file named "speaks" holds the newest cluster version that a
+     * release supports.
+     */
     private void installTwoVersions(Path home) throws IOException {
         for (var version : List.of("0.2.0", "0.3.0")) {
             Files.createDirectories(home.resolve("run").resolve(version));

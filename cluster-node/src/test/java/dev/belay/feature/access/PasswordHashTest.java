@@ -18,7 +18,7 @@ class PasswordHashTest {
     private static final String LEGACY_HASH =
             "Lp1T8txWv5nMcFt5BeMNzA==$HTNXm/xuysC+9ag9DzDhnNHwOhkh2863xxb82082VLo=";
 
-    /** Its cost, salt length and hash length all differ from Belay's defaults. */
+    /** This hash differs from Belay's defaults in cost, salt length and hash length. */
     private static final String LIBARGON2_HASH =
             "$argon2id$v=19$m=64,t=3,p=2$ZXhhbXBsZSBzYWx0$867k7Hwl1dIlVInK3PS6FYktgf9EyRFv";
 

@@ -53,6 +53,7 @@ class RolesTest {
     private final FakeCluster cluster = new FakeCluster();
     private final Map<String, String> tokens = new HashMap<>();
 
+    /** Issues one token per role, named after that role, and one for the scoped operator. */
     @BeforeEach
     void issueTokens() {
         for (var role : Role.values()) {
@@ -75,6 +76,7 @@ class RolesTest {
         SYSTEM.terminate();
     }
 
+    /** Sends the request with the named token, or without credentials if the name is empty. */
     private HttpResponse send(HttpRequest request, String tokenName, String clientAddress)
             throws Exception {
         var peer = RemoteAddress.create(InetAddress.ofLiteral(clientAddress));
@@ -111,8 +113,8 @@ class RolesTest {
     }
 
     /**
-     * Each request has an invalid query parameter, so that an authorized request fails with 400 and
-     * neither changes state nor starts a stream.
+     * Each request has an invalid query parameter. An authorized request therefore fails with 400,
+     * instead of changing state or starting a stream.
      */
     @Test
     void everyOperationRequiresRoleDeclaredInOpenApi() throws Exception {
@@ -185,8 +187,8 @@ class RolesTest {
     }
 
     /**
-     * The VM's name is in the request body rather than in the URL. The body may also refer to other
-     * users' files.
+     * The URL alone is not enough to authorize the request: the body names the VM, and could refer
+     * to other users' files.
      */
     @Test
     void authorizesVmNameAndFilesInRequestBody() throws Exception {
@@ -219,8 +221,8 @@ class RolesTest {
     }
 
     /**
-     * A guest can write a qcow2 header into its raw disk. After a format change, that header could
-     * expose other users' files.
+     * A guest can write a qcow2 header into its raw disk. If the disk's format were then changed to
+     * qcow2, that header could name another user's file as the backing file.
      */
     @Test
     void scopedOperatorCannotChangeDiskFormatOrBridge() throws Exception {
@@ -304,7 +306,7 @@ class RolesTest {
             var request = HttpRequest.GET("/api/v1" + path);
             var responseText = bodyText(send(request, SCOPED_OPERATOR, REMOTE_ADDRESS));
             assertThat(responseText).as(path).doesNotContain("shop");
-            // The fake cluster lists no VM names at these paths.
+            // Skip the two paths at which the fake cluster lists no VM names.
             if (!List.of("/concerns", "/servers").contains(path)) {
                 assertThat(responseText).as(path).contains("web1");
                 assertThat(bodyText(send(request, "viewer", REMOTE_ADDRESS)))
@@ -388,7 +390,6 @@ class RolesTest {
         assertThat(responseStatus("DELETE", "/vms", "viewer")).isEqualTo(405);
     }
 
-    /** Local callers need no credentials until the first account exists. */
     @Test
     void localCallersNeedCredentialsWhenAccountsExist() throws Exception {
         var listRequest = HttpRequest.GET("/api/v1/vms");

@@ -13,6 +13,10 @@ import java.util.Set;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the queue of unsent alerts. {@code suppressOutdated} takes the IDs of the open concerns
+ * (problems), and a predicate for whether a different problem has reused an alert's ID.
+ */
 class AlertOutboxTest {
     private final List<String> sentTitles = new ArrayList<>();
     private Predicate<Alert> transportAccepts = _ -> false;

@@ -46,7 +46,7 @@ final class FakeMailServer implements AutoCloseable {
     private final ServerSocket serverSocket;
     private final Optional<SSLContext> tlsContext;
 
-    /** Starts the server, which offers STARTTLS if {@code tlsContext} is present. */
+    /** Starts the server, which offers STARTTLS if a TLS context is given. */
     FakeMailServer(Optional<SSLContext> tlsContext) throws IOException {
         this.serverSocket = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
         this.tlsContext = tlsContext;

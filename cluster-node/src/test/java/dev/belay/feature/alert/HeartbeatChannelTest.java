@@ -10,6 +10,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the periodic HTTP requests that show an external monitoring service that the cluster is
+ * alive.
+ */
 class HeartbeatChannelTest {
 
     @Test

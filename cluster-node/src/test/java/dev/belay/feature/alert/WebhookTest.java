@@ -18,6 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class WebhookTest {
+    /** An alert whose text is oversized and contains chat markup. */
     private static final Alert ALERT =
             new Alert(
                     Alert.Transition.OPENED,
@@ -29,11 +30,11 @@ class WebhookTest {
                             ""),
                     Instant.EPOCH);
 
-    /** Formats the request body without sending it. */
     private static JsonNode payloadBodyFor(String url) throws IOException {
         return new ObjectMapper().readTree(new Webhook(url, "auto").alertPayload(ALERT).body());
     }
 
+    /** The first URL matches no known service, so it gets Belay's own JSON format. */
     @Test
     void payloadMatchesFormatAndSizeLimitOfEachService() throws IOException {
         assertThat(payloadBodyFor("https://chat.example.org/discord.com/1").fieldNames())

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Test;
 class BackupCatalogTest {
     private static final VmName WEB = new VmName("web");
 
+    /** Returns a server's reply that lists one snapshot, named "pre". */
     private static ServerQueryHandler.BackupsListed listingWithSnapshot(String directory) {
         return new ServerQueryHandler.BackupsListed(
                 List.of(

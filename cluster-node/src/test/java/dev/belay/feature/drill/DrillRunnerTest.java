@@ -69,7 +69,7 @@ class DrillRunnerTest {
         servers.testKit.shutdownTestKit();
     }
 
-    /** Returns the reason for a refusal, or an empty string if the drill began. */
+    /** Returns an empty string if the drill began. */
     private String beginDrillAndGetRefusal(ServerName server, boolean allowPowerOff) {
         return runner.beginDrill(server, allowPowerOff).toCompletableFuture().join()
                         instanceof Reply.Refused<Drill>(var _, var reason)

@@ -92,6 +92,10 @@ class MonthlyDrillsTest {
                 .contains(Verdict.UNKNOWN);
     }
 
+    /**
+     * The drill is refused because the server's fence agent would power the server off. The refusal
+     * is reported as a concern (a health warning) only after the retry period.
+     */
     @Test
     void reportsRefusedDrillOnlyAfterRetrying() throws InterruptedException {
         hasFenceAgent = true;

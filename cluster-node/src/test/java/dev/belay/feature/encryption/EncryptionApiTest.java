@@ -13,7 +13,10 @@ import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests the API for cluster encryption and node keys. */
+/**
+ * Tests the API for cluster encryption and node keys. In the JSON, "wanted" means that encryption
+ * is enabled, and "closed" means that a node rejects plaintext.
+ */
 class EncryptionApiTest {
     private static final String PATH = "/api/v1/cluster/encryption";
     private static final String KEY = "A".repeat(43) + "=";

@@ -23,8 +23,8 @@ class RemovedPeersTest {
     }
 
     /**
-     * If the removed node was the only Raft voter, it must still reach its successor to hand over
-     * the log.
+     * If the removed node was the only Raft voter, it needs the connection to hand over the log to
+     * its successor.
      */
     @Test
     void retainsRemovedNodeUntilItLosesItsVote() {

@@ -18,6 +18,9 @@ import org.junit.jupiter.params.provider.ValueSource;
  * no connections.
  */
 class DownloadPolicyTest {
+    /**
+     * The first list holds the node addresses, and the second holds the advertised API addresses.
+     */
     private final DownloadPolicy policy =
             new DownloadPolicy(
                     List.of(InetAddress.ofLiteral("10.0.0.11"), InetAddress.ofLiteral("fd00::11")),

@@ -194,6 +194,10 @@ class ImageTransferTest {
         assertThat(download("/whole&sha256=")).contains("64 hexadecimal digits");
     }
 
+    /**
+     * A node normally refuses to download from its own API. With {@code --allow-local}, the node
+     * sends the request, and the API must treat that request as anonymous.
+     */
     @Test
     void downloadFromOwnApiIsRefusedAndNeverAuthenticatedAsRoot() {
         node.invite("ada");

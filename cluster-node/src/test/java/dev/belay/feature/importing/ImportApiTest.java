@@ -371,8 +371,8 @@ class ImportApiTest {
                                 : List.of();
                     }
                 };
-        // The free space is first queried when the disks are copied. Use that query as a hook to
-        // start the timeouts.
+        // The servers must not time out until the initial checks have passed. The first free-space
+        // query comes after those checks, during the disk copy.
         freeSpace =
                 _ -> {
                     remainingTimeouts.set(6);

@@ -28,7 +28,9 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests how machines join an encrypted cluster. */
+/**
+ * Tests how machines join a cluster whose traffic is encrypted. The keys are WireGuard public keys.
+ */
 class EncryptedJoinTest {
     private static final ServerName BRAVO = new ServerName("bravo");
     private static final ServerName REMOVED_NODE = new ServerName("former");

@@ -8,7 +8,7 @@ import dev.belay.http.TestNode;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** Tests join tokens and the removal of nodes. */
+/** Tests the removal of nodes, and the join tokens that {@code POST /servers} issues. */
 class MembershipApiTest {
     private final TestNode node = new TestNode();
 

@@ -12,8 +12,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Tests the API for disarming (suspending automatic failover), quarantine, maintenance mode and
- * manual power-off confirmation.
+ * Tests the server API: maintenance mode, manual power-off confirmation, disarming (suspending
+ * automatic failover), and the quarantine of servers that fail repeatedly.
  */
 class ServerApiTest {
     private final TestNode node = new TestNode();
@@ -108,6 +108,7 @@ class ServerApiTest {
                 "never admitted");
     }
 
+    /** The VM cannot migrate, because beta's QEMU is older than alpha's. */
     @Test
     void maintenanceStatusIncludesRemainingVms() {
         node.createVm("web");

@@ -29,10 +29,7 @@ class MonitoringFilesTest {
         node.close();
     }
 
-    /**
-     * Returns the names of all exported metrics. Some metrics appear only after a failover or an
-     * uplink failure, so this method triggers both.
-     */
+    /** Some metrics are exported only after a failover or an uplink failure. */
     private Set<String> triggerFailuresAndListMetrics() {
         node.createVm("web");
         node.cluster.failOverFromAlpha(new VmName("web"));

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Tests the cluster overview endpoints. {@code TestNode} also validates each response against the
- * OpenAPI document.
+ * Tests the cluster overview endpoints. The API calls a problem that needs attention a "concern".
+ * {@code TestNode} also validates each response against the OpenAPI document.
  */
 @Timeout(300)
 class OverviewApiTest {
@@ -66,6 +66,9 @@ class OverviewApiTest {
         assertThat(response.body().at("/concerns/0/id").asText()).isEqualTo("votes/cluster");
     }
 
+    /**
+     * The field "fates" lists the predicted outcome for each VM. BOOTS means that the VM restarts.
+     */
     @Test
     void whatIfPredictsFailoverAndRejectsUnknownServer() {
         node.createVm("web");
@@ -79,8 +82,9 @@ class OverviewApiTest {
     }
 
     /**
-     * A drill tests failover by isolating a server. Its stage is CUT while the server is isolated,
-     * and BACK once it has rejoined.
+     * A drill tests failover by isolating a server. The drill's stage is CUT while the server is
+     * isolated, and BACK once the server has rejoined. The fake drill advances each time it is
+     * read.
      */
     @Test
     void drillReportsForecastAndMeasurement() {

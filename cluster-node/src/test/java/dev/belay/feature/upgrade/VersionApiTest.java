@@ -9,8 +9,8 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the API that lists node versions and finishes an update. The JSON field {@code speaks}
- * holds the cluster versions that a node supports.
+ * Tests the API that lists node versions and finishes a rolling update by raising the cluster
+ * version. The JSON field {@code speaks} lists the cluster versions that a node supports.
  */
 class VersionApiTest {
     private final TestNode node = new TestNode();

@@ -21,6 +21,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
+/** Tests which server's console log is shown for a VM. A log with a higher epoch is newer. */
 class ConsoleSelectionTest {
     private static final VmName WEB = new VmName("web");
     private static final ServerName ALPHA = new ServerName("alpha");

@@ -84,7 +84,7 @@ class GuestApiTest {
         socket.abort();
     }
 
-    /** Browsers let any page open a WebSocket to any address. */
+    /** Browsers let any page open a WebSocket to any address, so the node must check the origin. */
     @Test
     void rejectsScreenWebSocketFromForeignOrigin() {
         assertThatThrownBy(() ->

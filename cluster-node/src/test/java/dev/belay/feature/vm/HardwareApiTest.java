@@ -92,6 +92,7 @@ class HardwareApiTest {
         assertThat(vm.path("generationId").asText()).hasSize(36).isNotEqualTo(oldGenerationId);
     }
 
+    /** A backup stores the output of {@code SpecFields.toJson}. */
     @Test
     void specFromBackupGetsNoNewHardware() {
         var legacySpec =

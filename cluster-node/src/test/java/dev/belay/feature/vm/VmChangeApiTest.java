@@ -25,7 +25,15 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Tests changes to VMs, and the disks that remain after a VM is deleted. */
+/**
+ * Tests changes to VMs, and the orphaned disks that remain after a VM is deleted. Servers store
+ * their disk copies in a directory named "legs". In the disk list, "free" means that no VM uses the
+ * disk.
+ *
+ * <p>A request to create a VM can reuse orphaned disks with {@code disks=kept}. With {@code
+ * disks=e2}, it reuses the disks of epoch 2, the deleted VM's second placement. With {@code
+ * of=web}, it reuses the disks of the deleted VM "web".
+ */
 @Timeout(300)
 class VmChangeApiTest {
     private static final String VMS_PATH = "/api/v1/vms";
@@ -230,6 +238,7 @@ class VmChangeApiTest {
         return node.send("DELETE", "/api/v1/disks?server=alpha&path=" + path, "", "");
     }
 
+    /** The JSON field "silent" lists the servers that did not respond. */
     @Test
     void removesOnlyUnusedDisks() {
         createWebVm("");
@@ -266,8 +275,8 @@ class VmChangeApiTest {
     }
 
     /**
-     * Resetting the level to its default would silently lower the VM's protection whenever a user
-     * reapplies an old file.
+     * If a missing level meant the default level, reapplying an old file could silently lower the
+     * VM's protection.
      */
     @Test
     void specWithoutLevelKeepsCurrentLevel() {

@@ -24,6 +24,10 @@ class VmCreationTest {
         node.close();
     }
 
+    /**
+     * In the response, "asDescribed" says whether the existing VM matches the request, and "wished"
+     * is a requested value.
+     */
     @Test
     void creatingExistingVmReportsWhetherSpecDiffers() {
         node.createVm("web");
@@ -99,8 +103,8 @@ class VmCreationTest {
     }
 
     /**
-     * The reply to the first create command is lost. The VM that now has that name may therefore
-     * belong to another user.
+     * The reply to the first create command is lost, so the API cannot tell whether this request or
+     * another user created the VM.
      */
     @Test
     void rollbackSparesVmThatAnotherUserMayHaveCreated() {

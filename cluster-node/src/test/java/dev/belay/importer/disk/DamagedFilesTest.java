@@ -57,6 +57,7 @@ class DamagedFilesTest {
         return Files.write(dir.resolve(name), bytes);
     }
 
+    /** Writes a Hyper-V checkpoint, which holds the differences between two raw disks. */
     private Path writeCheckpoint(Path before, Path after) throws IOException {
         var checkpoint = dir.resolve("child.avhdx");
         VhdxWriter.writeCheckpoint(
@@ -155,8 +156,8 @@ class DamagedFilesTest {
     }
 
     /**
-     * Some damage leaves the disk data intact, such as losing only the last chunk's checksum or the
-     * end-of-archive marker.
+     * Some damage, such as the loss of the last chunk's checksum or of the end-of-archive marker,
+     * leaves the disk data intact.
      */
     @Test
     void rejectsDamagedXvaUnlessDiskDataIsIntact() throws IOException {

@@ -27,6 +27,7 @@ class BackupTargetTest {
 
     @TempDir private Path target;
 
+    /** Checks the current mount, given that alpha stored the last backup on /dev/sdb1. */
     private Optional<String> mountProblem(BackupTarget.Mount currentMount, ServerName server) {
         return BackupTarget.mountCheck(target, currentMount)
                 .checkMountUnchanged(

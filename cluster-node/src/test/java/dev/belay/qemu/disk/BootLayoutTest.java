@@ -22,6 +22,7 @@ class BootLayoutTest {
                 .put(1024, HexFormat.of().parseHex("28732ac11ff8d211ba4b00a0c93ec93b"));
     }
 
+    /** "Hah!IdontNeedEFI" is the type GUID of a BIOS boot partition, read as ASCII. */
     @Test
     void infersFirmwareFromPartitionTable() {
         assertThat(BootLayout.of(new byte[0])).isEqualTo(BootLayout.EITHER_OR_UNKNOWN);
@@ -47,6 +48,9 @@ class BootLayoutTest {
         }
     }
 
+    /**
+     * A VHD starts with "conectix". Byte 63 is 3 for a dynamic disk, and 4 for a differencing disk.
+     */
     @Test
     void distinguishesDifferencingVhdFromDynamicVhd() {
         disk.put(0, "conectix".getBytes(StandardCharsets.US_ASCII));

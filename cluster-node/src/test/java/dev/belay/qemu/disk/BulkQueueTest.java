@@ -12,6 +12,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
+/** Tests the queue that limits how many large data copy jobs run at once. */
 @Timeout(60)
 class BulkQueueTest {
     private final BulkQueue queue = new BulkQueue();

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.io.TempDir;
 class DiskChecksumsTest {
     private static final int MAX_RANGES = 100;
     private static final int CHUNK_BYTES = 256 * 1024;
+    /** The key is even, because an odd key selects the legacy hash function. */
     private static final long HASH_KEY = 4;
 
     /** The disk ends with a partial chunk. */
@@ -98,7 +99,7 @@ class DiskChecksumsTest {
                         new Range(CHUNK_BYTES, 2 * CHUNK_BYTES), new Range(8 * CHUNK_BYTES, 512));
     }
 
-    /** With predictable hashes, a guest could write colliding data. */
+    /** The key makes the hashes unpredictable, so that a guest cannot write colliding data. */
     @Test
     void hashesDependOnKey() throws IOException {
         var disk = createDisk("local", DISK_BYTES);

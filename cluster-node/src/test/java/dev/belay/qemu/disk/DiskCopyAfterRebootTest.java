@@ -68,6 +68,10 @@ class DiskCopyAfterRebootTest {
                 baseFile, Files.readString(baseFile).replace(HostBoot.currentId(), "another"));
     }
 
+    /**
+     * Prepares the copy for a sync, and returns its base epoch, or empty if the base epoch was
+     * lost.
+     */
     private Optional<Epoch> prepareNextSync() throws IOException {
         return diskCopies.prepareForSync(SPEC, EPOCH.next(), DiskHistory.HAS_RUN, false);
     }
@@ -82,8 +86,9 @@ class DiskCopyAfterRebootTest {
     }
 
     /**
-     * A power cut may have lost unflushed writes. The data is kept, because a sync can compare
-     * checksums and copy only the differences.
+     * A power cut may have lost unflushed writes, so the base epoch is no longer valid. The disk
+     * file is still useful, because the next sync can compare checksums and copy only the
+     * differences.
      */
     @Test
     void losesBaseEpochButKeepsDiskFileWhenNotFlushed() throws IOException {
@@ -98,7 +103,8 @@ class DiskCopyAfterRebootTest {
         diskCopies.flushAll();
         simulateReboot();
         var originalCtime = Files.getAttribute(diskFile(), "unix:ctime");
-        // File timestamps advance in steps of several milliseconds.
+        // Repeat the write until the ctime changes, because file timestamps advance in steps of
+        // several milliseconds.
         await().atMost(Duration.ofSeconds(60))
                 .until(() -> {
                     writeFirstByte(69);
@@ -120,7 +126,10 @@ class DiskCopyAfterRebootTest {
         assertThat(prepareNextSync()).isEmpty();
     }
 
-    /** A partial sync or a guest may have modified the copy. */
+    /**
+     * A partial sync or a guest may have modified the copy, so the base epoch no longer describes
+     * its content.
+     */
     @Test
     void flushDoesNotRecordBaseEpochWhileCopyIsSyncingOrInUse() throws IOException {
         diskCopies.flushAll();
@@ -149,6 +158,10 @@ class DiskCopyAfterRebootTest {
                 .isEmpty();
     }
 
+    /**
+     * The flush counter is a file that records how often the server running the guest has flushed
+     * this copy.
+     */
     @ParameterizedTest
     @CsvSource({"false,false,false", "true,false,true", "true,true,false"})
     void baseEpochSurvivesPowerCutIfFileIsOriginalAndHasFlushCounter(

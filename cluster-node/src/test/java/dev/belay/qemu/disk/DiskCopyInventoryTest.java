@@ -35,7 +35,6 @@ class DiskCopyInventoryTest {
             esac
             """;
 
-    /** Both the removed disk and the remaining disk have their latest data in overlay files. */
     @Test
     void vmCanStartAfterRemovalOfDiskThatHasOverlays(@TempDir Path dir) throws IOException {
         var settings =

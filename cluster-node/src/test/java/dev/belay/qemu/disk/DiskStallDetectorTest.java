@@ -73,7 +73,10 @@ class DiskStallDetectorTest {
         await().atMost(TIMEOUT).untilFalse(isStalled);
     }
 
-    /** Waits to see whether reports have ceased. A running detector reports once per second. */
+    /**
+     * Returns whether no report arrives within 2.5 seconds. A running detector reports once per
+     * second.
+     */
     private boolean haveReportsStopped() throws InterruptedException {
         int countBefore = reportCount.get();
         Thread.sleep(2500);

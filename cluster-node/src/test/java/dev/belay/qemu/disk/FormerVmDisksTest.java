@@ -20,15 +20,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A new VM can inherit the disks of a removed VM with the same name. These tests verify that those
- * disks are moved back into the VM's directory, even if it contains leftover files.
+ * A new VM can inherit the disks of a removed VM with the same name. The inherited disks must be
+ * moved into the new VM's directory, even if it contains leftover files.
  */
 class FormerVmDisksTest {
     private static final VmName VM = new VmName("web");
 
     /**
-     * Three VMs had the same name in turn. The second failed to start. This is the history of the
-     * third, which inherits the disks of the first.
+     * The disk history of the last of three successive VMs with the same name. This VM inherits the
+     * disks of the first VM. The second VM failed to start.
      */
     private static final DiskHistory INHERITING_HISTORY =
             new DiskHistory(new Epoch(7), false)
@@ -58,7 +58,6 @@ class FormerVmDisksTest {
         Files.move(paths.directory(VM), paths.setAsideDirectory(VM, new Epoch(7)));
     }
 
-    /** Returns settings in which every external program is {@code /bin/true}. */
     static QemuSettings settings(Path dir) {
         var program = Path.of("/bin/true");
         return TestSettings.builderIn(dir)

@@ -19,8 +19,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Verifies that a new cluster sets the disks of a previous cluster aside by renaming their
- * directory, and never reuses them automatically.
+ * Verifies that a new cluster never reuses the disks of a previous cluster automatically. The new
+ * cluster moves those disks aside by renaming their directory.
  */
 class PreviousClusterDisksTest {
     static final VmName VM = new VmName("web");
@@ -66,7 +66,10 @@ class PreviousClusterDisksTest {
         assertThat(previousClusterDirectory(1).resolve("root.raw")).hasContent("old");
     }
 
-    /** {@code setAllAside} runs again after a crash, and each time the cluster is recreated. */
+    /**
+     * {@link DiskCopyFiles#moveAllAside} runs again after a crash, and each time the cluster is
+     * recreated.
+     */
     @Test
     void movingDisksAsideAgainPreservesEarlierDirectories() throws IOException {
         diskCopies.moveAllAside();
@@ -80,8 +83,8 @@ class PreviousClusterDisksTest {
     }
 
     /**
-     * The marker identifies the disks' owner by its epoch (instance number). A new cluster reuses
-     * these numbers, so a leftover marker could match an unrelated VM.
+     * The first-epoch marker records which VM owns the disks. A new cluster numbers its epochs from
+     * the start again, so a leftover marker could match an unrelated VM.
      */
     @Test
     void movingDisksAsideRemovesFirstEpochMarker() throws IOException {

@@ -35,9 +35,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests a server's copies of mirrored disks with the real qemu-img. The copies are stored in {@code
- * data/legs}. An epoch is the number of a VM instance. A copy's base epoch identifies the sync that
- * produced it, and allows the next sync to be incremental. Overlays are qcow2 files that hold the
- * latest writes of a lockstep secondary.
+ * data/legs}. There, {@code since.json} identifies the VM that owns them and {@code mark.json}
+ * records their state.
+ *
+ * <p>Epochs number the successive instances of a VM. A copy's base epoch is the epoch of its last
+ * sync, and an incremental sync starts from there. {@code prepareForSync} returns the base epoch,
+ * if any. If that method's last argument is true, it also creates overlays: qcow2 files that hold
+ * the latest writes of a lockstep secondary.
  */
 @Tag("disks")
 class RealDiskCopyFilesTest {
@@ -124,8 +128,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * A duplicate request is harmless during the sync. Afterward the copy may hold the latest data,
-     * so the request must be rejected.
+     * A duplicate request is harmless during the sync. After the sync, the request must be
+     * rejected, because it would invalidate a copy that may hold the latest data.
      */
     @Test
     void rejectsSecondSyncForAlreadySyncedEpoch() throws IOException {
@@ -150,8 +154,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The disks take their size from an image that has been deleted. A request that fails for this
-     * reason must not modify the existing copy, which may be the only copy left.
+     * The request fails because the disk size comes from an image that has been deleted. The
+     * existing copy must stay intact, since it may be the only copy left.
      */
     @Test
     void syncPreservesExistingCopyWhenImageIsMissing() throws IOException {
@@ -207,12 +211,13 @@ class RealDiskCopyFilesTest {
         for (var disk : spec.disks()) {
             assertThat(readByte(diskCopies.paths().diskFile(VM, disk), 0)).isEqualTo(68);
         }
-        // The copy is still unusable until the sync completes.
+        // The copy remains unusable until the sync completes.
         assertThat(diskCopies.isSyncing(VM, EPOCH.next())).isTrue();
-        // The interrupted sync may have overwritten parts of the copy, so it has no base epoch.
+        // The copy has no base epoch, because the interrupted sync may have overwritten parts of
+        // it.
         assertThat(diskCopies.prepareForSync(spec, EPOCH.next().next(), DiskHistory.HAS_RUN, false))
                 .isEmpty();
-        // The data is kept, so that only the differences have to be transferred.
+        // The copy keeps its contents, so that the sync has to transfer only the differences.
         assertThat(readByte(diskCopies.paths().diskFile(VM, spec.disks().getFirst()), 0))
                 .isEqualTo(68);
     }
@@ -295,7 +300,7 @@ class RealDiskCopyFilesTest {
         diskCopies.prepareForSync(spec(disk("a")), NEXT_EPOCH, new DiskHistory(EPOCH, true), true);
         assertThat(readByte(diskCopies.paths().diskFile(VM, disk("a")), 0)).isZero();
         assertThat(readByte(movedAsideFile(), 0)).isEqualTo(69);
-        // The copy now belongs to the new VM, so a second sync does not set it aside.
+        // The copy now belongs to the new VM, so a second sync does not move it aside.
         diskCopies.prepareForSync(
                 spec(disk("a")), NEXT_EPOCH.next(), new DiskHistory(EPOCH, true), true);
         assertThat(dir.resolve("data/legs").toFile().list()).hasSize(2);
@@ -311,7 +316,10 @@ class RealDiskCopyFilesTest {
                 .containsExactlyInAnyOrder("a.raw", "mark.json", "since.json");
     }
 
-    /** Older releases did not record which VM owns a copy. The next start records the owner. */
+    /**
+     * Older releases did not record which VM owns a copy. This release records the owner when the
+     * VM next starts.
+     */
     @Test
     void movesAsideCopyCreatedByEarlierRelease() throws IOException {
         simulateGuestRun(73, disk("a"));
@@ -322,8 +330,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * Overlays refer to their backing file by path, and the new VM's disk is about to take that
-     * path.
+     * Overlays refer to their backing file by path. After the move, that path belongs to the new
+     * VM's disk, so a later merge would write to the wrong disk.
      */
     @Test
     void mergesOverlaysBeforeMovingCopyAside() throws IOException {
@@ -337,8 +345,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The failed merge must not block the start, and the remaining overlays must not refer to the
-     * new VM's disk.
+     * A missing overlay makes the merge fail, but the new VM must still start. The remaining
+     * overlays must not refer to the new VM's disk.
      */
     @Test
     void movesAsideUnmergedCopyWhenOverlayIsMissing() throws IOException {
@@ -425,7 +433,7 @@ class RealDiskCopyFilesTest {
         }
     }
 
-    /** A user who enters bytes instead of MiB gets a disk of this size. */
+    /** A user might enter the size in bytes instead of MiB. */
     @Test
     void rejectsDiskLargerThanMaximumFileSize() throws IOException {
         var image = dir.resolve("ext4.img");
@@ -537,7 +545,7 @@ class RealDiskCopyFilesTest {
                 spec(ROOT_DISK, DATA_DISK), NEXT_EPOCH.next(), HISTORY_WITH_ADDED_DISK);
         assertThat(firstByte(DATA_DISK)).isZero();
 
-        // Once the disk is marked as in use, a guest may have written to it, so it is kept.
+        // A disk that is marked as in use is kept, because a guest may have written to it.
         diskCopies.markInUse(VM);
         writeFirstByte(DATA_DISK, 66);
         diskCopies.prepareForStart(
@@ -582,7 +590,7 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The first VM's disks are set aside when a second VM with the same name starts. A third VM
+     * The first VM's disks are moved aside when a second VM with the same name starts. A third VM
      * then inherits them.
      */
     @Test
@@ -609,8 +617,8 @@ class RealDiskCopyFilesTest {
     }
 
     /**
-     * The second directory name is left behind by a crash while the disks are being handed to the
-     * new VM.
+     * The directory is named "shop.before-e1.of-web" if the node crashed while handing the disks to
+     * the new VM.
      */
     @ParameterizedTest
     @ValueSource(strings = {"web", "shop.before-e1.of-web"})
@@ -658,7 +666,7 @@ class RealDiskCopyFilesTest {
         assertThat(dir.resolve("data/legs").toFile().list()).containsExactly("web");
     }
 
-    /** The file was listed before another VM of the same name started. */
+    /** Between listing the file and removing it, another VM with the same name starts. */
     @Test
     void refusesToRemoveFileThatNowBelongsToAnotherVm() throws IOException {
         simulateGuestRun(65, ROOT_DISK);

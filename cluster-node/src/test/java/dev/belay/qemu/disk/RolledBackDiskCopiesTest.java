@@ -59,14 +59,19 @@ class RolledBackDiskCopiesTest {
         diskCopies.prepareForStart(SPEC, new Epoch(3), DiskHistory.HAS_RUN);
     }
 
-    /** An operator can override the check if no newer copies exist. */
+    /**
+     * An operator can delete the marker to start from the outdated copies if no newer copies exist.
+     */
     @Test
     void deletingRollbackMarkerAllowsStart() throws IOException {
         Files.delete(diskCopies.paths().rollbackFile(VM));
         diskCopies.prepareForStart(SPEC, new Epoch(2), DiskHistory.HAS_RUN);
     }
 
-    /** The new VM may have inherited and modified the disks after the server's backup was taken. */
+    /**
+     * A new VM can inherit a deleted VM's disks. The copies must remain marked as outdated, because
+     * the deleted VM may have written to its disks after the server was backed up.
+     */
     @Test
     void inheritingVmCannotStartFromRolledBackCopies() throws IOException {
         var spec = VmSpec.of(new VmName("new-vm"), 64).withDisks(SPEC.disks());

@@ -9,6 +9,10 @@ import java.util.Arrays;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests the storage of a VM's TPM state. There are two slots, so that a power cut during a save
+ * leaves one slot intact.
+ */
 class TpmSlotsTest {
     /** A disk that simulates a power cut in the middle of a write. */
     private static final class PowerCutDisk implements TpmSlots.Disk {

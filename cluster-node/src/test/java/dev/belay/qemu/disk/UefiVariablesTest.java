@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 
+/** Tests adding Microsoft's 2023 Secure Boot certificates to a VM's UEFI variable store. */
 class UefiVariablesTest {
     private static final String GLOBAL_VENDOR_GUID = "8be4df61-93ca-11d2-aa0d-00e098032b8c";
 
@@ -27,6 +28,7 @@ class UefiVariablesTest {
         return store.array();
     }
 
+    /** Appends a variable. Its state is 0x3F if it is valid, or 0x3C if it is deleted. */
     private static void addVariable(
             ByteBuffer store, int state, String name, String vendorGuid, String data) {
         store.putShort((short) 0x55AA)

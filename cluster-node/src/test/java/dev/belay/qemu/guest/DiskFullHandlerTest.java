@@ -17,6 +17,7 @@ class DiskFullHandlerTest {
 
     @TempDir private Path directory;
 
+    /** The fake guest stays paused until the second attempt to resume it. */
     @Test
     void retriesUntilGuestResumes() {
         var resumeAttempts = new AtomicInteger();

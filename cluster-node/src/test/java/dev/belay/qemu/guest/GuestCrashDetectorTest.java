@@ -108,7 +108,7 @@ class GuestCrashDetectorTest {
     }
 
     /**
-     * A problem that cleared between reboots would add two events to the cluster log every few
+     * If the problem were cleared between reboots, the cluster log would get two events every few
      * minutes.
      */
     @Test
@@ -145,8 +145,8 @@ class GuestCrashDetectorTest {
     }
 
     /**
-     * A lockstep checkpoint overwrites the secondary's state, so its earlier crashes no longer
-     * apply.
+     * A lockstep secondary clears its detector, because a checkpoint overwrites the guest's state
+     * and makes earlier crashes irrelevant.
      */
     @Test
     void clearDiscardsEarlierPanicsAndResets() throws IOException {

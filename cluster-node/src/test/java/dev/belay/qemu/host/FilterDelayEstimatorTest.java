@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** The allowance is the time reserved for the kernel to apply a packet filter update. */
+/**
+ * A packet filter passes a guest's traffic until the server's lease expires, so each lease renewal
+ * updates the filter. The allowance is the time reserved for the kernel to apply that update.
+ */
 class FilterDelayEstimatorTest {
     private static final long LEASE_NANOS = TimeUnit.SECONDS.toNanos(3);
     private static final long MARGIN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -25,8 +28,8 @@ class FilterDelayEstimatorTest {
     }
 
     /**
-     * If the allowance used up the whole lease, the filter would never be updated again and would
-     * block the guest's traffic forever.
+     * An allowance as long as the lease would prevent the next update. Without updates, the delay
+     * would never be measured again, and the filter would block the guest's traffic forever.
      */
     @Test
     void ignoresDelayThatWouldConsumeEntireLease() {

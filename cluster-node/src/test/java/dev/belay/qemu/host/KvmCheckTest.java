@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Uses a script as a fake QEMU. The tests tagged {@code kvm} use the real QEMU. */
+/** Uses a script as a fake QEMU. Other test classes, tagged {@code kvm}, use the real QEMU. */
 @Timeout(120)
 class KvmCheckTest {
     @TempDir

@@ -4,8 +4,8 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Creates QEMU settings for tests. All paths are below one directory, and the configured programs
- * are not created.
+ * Creates QEMU settings for tests. All paths are below one directory. The program paths point to
+ * files that do not exist unless the test creates them.
  */
 public final class TestSettings {
     private TestSettings() {}

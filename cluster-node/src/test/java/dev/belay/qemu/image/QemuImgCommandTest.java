@@ -17,6 +17,9 @@ class QemuImgCommandTest {
         return settings;
     }
 
+    /**
+     * An increment of 39 yields the maximum niceness of 19, whatever the test's own niceness is.
+     */
     @Test
     void runsAtLowPriorityWithArgumentsInOrder(@TempDir Path directory) {
         var command =

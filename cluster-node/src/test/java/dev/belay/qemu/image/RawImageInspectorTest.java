@@ -40,6 +40,7 @@ class RawImageInspectorTest {
         disk.put(446 + 4, (byte) type).putInt(446 + 8, 2048).putInt(446 + 12, 7 * 2048);
     }
 
+    /** Writes the bytes 0x55 and 0xAA. */
     @BeforeEach
     void writeBootSignature() {
         putText(510, "U\u00aa");
@@ -53,7 +54,7 @@ class RawImageInspectorTest {
     }
 
     /**
-     * A file system's boot sector stores code and text at the offset of an MBR's partition table.
+     * A file system's boot sector has code and text where an MBR would have its partition table.
      */
     @Test
     void doesNotMistakeBootCodeForPartitionTable() throws IOException {

@@ -98,7 +98,7 @@ class RealImageCheckTest {
 
     /**
      * A guest could write a qcow2 header into its raw disk. If Belay trusted that header, the guest
-     * could read any file on the server as its backing file.
+     * could read any file on the server by naming it as the backing file.
      */
     @Test
     void requiresExplicitFormatForImageWithBackingFile() {
@@ -212,7 +212,6 @@ class RealImageCheckTest {
         return new DiskSpec("root", kind, Optional.of(file), format, sizeMiB);
     }
 
-    /** Creates an image of 2 MiB. */
     private String createImage(String name, String... args) {
         var file = dir.resolve(name).toString();
         var command = new ArrayList<>(List.of("create", "-q"));

@@ -26,6 +26,7 @@ class VmdkDescriptorTest {
         assertThat(utf8.parentPath()).contains("Büro.vmdk").isEqualTo(latin1.parentPath());
     }
 
+    /** The extents total 10 sectors, so a size of 20 sectors is always a mismatch. */
     @Test
     void mutatedDescriptorNeverThrowsOrHidesSizeMismatch() {
         var random = new Random(1);

@@ -7,8 +7,9 @@ import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 /**
- * A checkpoint pauses the guest to copy its state to the secondary server. Checkpoints are
- * periodic, so an early checkpoint indicates that the output of the two instances has diverged.
+ * A lockstep checkpoint pauses the guest to copy its state to the secondary. Checkpoints normally
+ * occur at a fixed interval, called the delay. An early checkpoint indicates that the output of the
+ * primary and the secondary has diverged.
  */
 class CheckpointTrackerTest {
     private static final long NANOS_PER_MILLI = 1_000_000;

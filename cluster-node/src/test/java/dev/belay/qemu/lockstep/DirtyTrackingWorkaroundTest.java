@@ -18,8 +18,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Tests {@link DirtyTrackingWorkaround} on a real QEMU without a guest OS. This test needs the
- * BELAY_* environment variables.
+ * Tests that {@link DirtyTrackingWorkaround} flushes the TLBs of emulated CPUs. The test runs a
+ * real QEMU without a guest OS, and needs the BELAY_* environment variables.
  */
 @Tag("lockstep")
 class DirtyTrackingWorkaroundTest {

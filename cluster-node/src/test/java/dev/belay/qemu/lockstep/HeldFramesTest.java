@@ -8,9 +8,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how a guest's outgoing IPv6 frames are held back until its state has been replicated. After
- * the frames, the node sends QEMU a marker packet called a ticket. QEMU forwards the ticket to the
- * tap device at the next replication checkpoint, and the ticket's arrival releases the frames.
+ * Tests how a guest's outgoing IPv6 frames are held back until the guest's state has been
+ * replicated. To release held frames, the node sends QEMU a special packet called a ticket. QEMU
+ * forwards the ticket to the tap device at the next checkpoint. The ticket's arrival there releases
+ * all earlier frames.
  */
 class HeldFramesTest {
     private static final int VNET_HEADER_BYTES = 12;
@@ -31,6 +32,10 @@ class HeldFramesTest {
         return packet;
     }
 
+    /**
+     * Protocol 6 is TCP. Protocol 58 is ICMPv6, where a first payload byte of 136 means a neighbor
+     * advertisement.
+     */
     private static byte[] ipv6Frame(int protocol, int firstPayloadByte, int length) {
         return ByteBuffer.allocate(HeldFrames.SOCKET_HEADER_BYTES + length)
                 .putShort(22, (short) 0x86dd)

@@ -8,6 +8,10 @@ import org.junit.jupiter.api.Test;
 class HugePagesTest {
     private static final long GIB = 1L << 30;
 
+    /**
+     * The input is from /proc/PID/smaps, where the flag "hg" marks a mapping that already has
+     * MADV_HUGEPAGE.
+     */
     @Test
     void selectsOnlyLargeAnonymousMappingsWithoutHugePageAdvice() {
         assertThat(

@@ -22,8 +22,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * QEMU's {@code filter-rewriter} queues TCP segments that arrive while the guest is paused, and
- * releases them only when another segment arrives. This test checks on a real QEMU that {@link
- * RewriterFlusher} triggers that release. It needs root.
+ * releases them only when another segment arrives. {@link RewriterFlusher} sends a dummy segment to
+ * trigger that release. This test sends two dummy segments to a real QEMU: the first is queued
+ * during a pause, and the second releases the first. The test needs root.
  */
 @Tag("lockstep")
 @Timeout(300)

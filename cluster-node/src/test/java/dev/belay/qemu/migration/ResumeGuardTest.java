@@ -58,7 +58,8 @@ class ResumeGuardTest {
         var uri = "unix:" + dir.resolve("migration");
         target.setMigrationCapabilities(true, "return-path");
         target.run("migrate-incoming", QmpClient.arguments().put("uri", uri));
-        // QEMU 7.2 rejects this command, whereas later versions defer it until the migration ends.
+        // QEMU 7.2 rejects this "cont". Newer versions defer it until the migration ends, so the
+        // guard must cancel the deferred "cont" by sending "stop".
         target.tryRun("cont", QmpClient.arguments(), TIMEOUT);
         await().atMost(TIMEOUT)
                 .untilAsserted(() ->

@@ -21,7 +21,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * During a backup, QEMU copies each old block before the guest overwrites it. The backup job does
- * not report when such a copy fails, so {@link CopyBeforeWriteProbe} must detect it. This test
+ * not report a failed copy, so {@link CopyBeforeWriteProbe} must detect the failure. This test
  * needs the BELAY_* environment variables.
  */
 @Tag("lockstep")
@@ -46,7 +46,7 @@ class CopyBeforeWriteProbeTest {
             addErrorInjector(qmp, injectError);
             addThrottle(qmp);
             qmp.run("blockdev-backup", backupJobArgs());
-            // This write forces a copy of the old block long before the job reaches it.
+            // This write forces a copy of the old block long before the job reaches that block.
             write(qmp, "cbw-filter", OFFSET_NEAR_END);
             await().atMost(TIMEOUT).until(() -> backupJob(qmp).path("status").asText().equals("pending"));
             assertThat(backupJob(qmp).has("error")).isFalse();

@@ -23,8 +23,8 @@ class MirrorMonitorTest {
     private static final Duration SHORT_TIMEOUT = Duration.ofMillis(400);
 
     /**
-     * Each connection attempt gets a quarter of this timeout, which is enough for a reply even on a
-     * busy machine.
+     * The monitor makes four connection attempts per timeout. This value leaves each attempt enough
+     * time for a reply, even on a busy machine.
      */
     private static final Duration LONG_TIMEOUT = Duration.ofSeconds(2);
 
@@ -111,8 +111,9 @@ class MirrorMonitorTest {
     }
 
     /**
-     * If this server cannot reach the cluster's majority either, its own network may be at fault
-     * rather than the mirror.
+     * If this server can reach neither the mirror nor the quorum, its own network may be at fault.
+     * Each failed quorum check extends the 400 ms timeout by 100 ms. In this test, three checks
+     * fail.
      */
     @Test
     void lossReportIsDelayedUntilQuorumIsReachable() throws IOException {

@@ -9,7 +9,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ForwardRulesTest {
-    /** Evaluates Docker's default rule set with an additional rule. */
+    /**
+     * Adds a rule to Docker's default rule set, and returns the tables that would drop VM traffic.
+     */
     private static List<String> blockingTablesWithDocker(String extraRule) {
         return ForwardRules.findBlockingTables(
                 """

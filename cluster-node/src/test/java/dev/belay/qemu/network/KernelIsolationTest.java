@@ -11,13 +11,17 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Runs in a separate network namespace, and requires root. {@code ServerDrillTest} covers the same
- * behavior end to end.
+ * Tests the firewall rules that isolate a server to simulate its failure. The rules are applied in
+ * a separate network namespace, which requires root. {@code ServerDrillTest} covers isolation end
+ * to end.
  */
 @Tag("network")
 @Timeout(300)
 class KernelIsolationTest {
-    /** Prints whether a connection to a closed port is refused or times out. */
+    /**
+     * Connects to a closed port, and prints "refused" if the address is reachable or "silent" if
+     * the packets are dropped.
+     */
     private static final String PROBE_COMMAND =
             "timeout 1 bash -c 'exec 3<>/dev/tcp/%s/9' 2>/dev/null; [ $? = 124 ] && echo silent || echo refused\n";
 

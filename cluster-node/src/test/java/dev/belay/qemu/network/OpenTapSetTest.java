@@ -12,7 +12,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Runs against this machine's kernel, and verifies the results with {@code nft}. Requires root. */
+/**
+ * Tests the nftables set that lists the tap devices that may pass traffic. Each entry has a timeout
+ * in milliseconds. The tests use this machine's kernel and require root. Each operation returns an
+ * error, or an empty result on success.
+ */
 @Tag("network")
 @Timeout(300)
 class OpenTapSetTest {

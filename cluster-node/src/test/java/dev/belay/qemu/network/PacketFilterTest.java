@@ -56,8 +56,8 @@ class PacketFilterTest {
     }
 
     /**
-     * A lockstep instance is muted when it loses its peer. A pause of the host then closes all taps
-     * until the next lease grant, and that grant must not undo the muting.
+     * A pause of the host closes all taps, and the next lease grant reopens them. The grant must
+     * not reopen a muted tap, which stays closed until it is explicitly unmuted.
      */
     @Test
     void mutedTapStaysClosedAfterHostPauseAndNewGrant() {

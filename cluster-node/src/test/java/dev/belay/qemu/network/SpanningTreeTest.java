@@ -14,6 +14,7 @@ class SpanningTreeTest {
     @SuppressWarnings("NullAway.Init")
     Path bridgeSysfsDir;
 
+    /** The STP state is 0 for off, 1 for the kernel's STP and 2 for a user-space daemon. */
     private Duration timeUntilForwarding(int stpState, int delayCentiseconds) throws IOException {
         Files.writeString(bridgeSysfsDir.resolve("stp_state"), stpState + "\n");
         Files.writeString(bridgeSysfsDir.resolve("forward_delay"), delayCentiseconds + "\n");

@@ -19,7 +19,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Runs against this machine's kernel, and requires root. */
+/**
+ * Tests how tap devices are attached to bridges. The tests use this machine's kernel and require
+ * root.
+ */
 @Tag("network")
 @Timeout(300)
 class TapsTest {
@@ -52,8 +55,8 @@ class TapsTest {
     }
 
     /**
-     * A bridge takes the lowest MAC address of its ports, and a change would disrupt the server's
-     * own connections.
+     * A bridge takes the lowest MAC address of its ports. Changing the bridge's address would
+     * disrupt the server's own connections.
      */
     @Test
     void attachingOrDetachingTapKeepsBridgeMacAddress() throws IOException {
@@ -118,8 +121,8 @@ class TapsTest {
     }
 
     /**
-     * A bridge uses the smallest MTU of its ports. Lowering the tap's MTU would therefore prevent
-     * the bridge's MTU from rising again.
+     * A bridge uses the smallest MTU of its ports, so another port can lower the bridge's MTU
+     * temporarily. Lowering the tap's MTU to match would make that reduction permanent.
      */
     @Test
     void repairRaisesTapMtuButNeverLowersIt() throws IOException {

@@ -55,6 +55,10 @@ class QmpClientTest {
         }
     }
 
+    /**
+     * Starts a fake QEMU. In the script, "sent" and "received" are from the client's point of view,
+     * "raw" is written verbatim, and "silence" keeps the connection open without sending anything.
+     */
     private ScriptedQmpServer serve(String... script) throws IOException {
         return new ScriptedQmpServer(dir.resolve("qmp"), List.of(script));
     }

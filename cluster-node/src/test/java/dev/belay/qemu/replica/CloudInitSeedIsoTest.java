@@ -38,6 +38,10 @@ class CloudInitSeedIsoTest {
         return new String(bytes, StandardCharsets.UTF_8);
     }
 
+    /**
+     * Returns the contents of the root directory's entries by name. ISO 9660 names the entries "."
+     * and ".." with the bytes 0 and 1.
+     */
     private static Map<String, String> readFiles(ByteBuffer iso) {
         var contents = new HashMap<String, String>();
         int entryOffset = iso.getInt(VOLUME_DESCRIPTOR_OFFSET + 156 + 2) * BLOCK_BYTES;
@@ -89,8 +93,7 @@ class CloudInitSeedIsoTest {
     }
 
     /**
-     * With a new instance ID, cloud-init would repeat its first-boot setup on the disks of an
-     * earlier VM.
+     * With a new instance ID, cloud-init would repeat its first-boot setup on the inherited disks.
      */
     @Test
     void keepsOriginalInstanceIdWhenDisksAreInherited() {

@@ -24,8 +24,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * While a VM is paired with a second server, the {@link PairListener} handles its disk errors. An
- * error must not be lost if it occurs while that pairing is being shut down.
+ * While a VM is paired with a second server, the {@link PairListener} handles the VM's disk errors.
+ * An error must not be lost if it occurs while the pair is being shut down. The VM in this test
+ * runs on disks that it borrows from the second server.
  */
 @Timeout(300)
 class DiskErrorDuringPairShutdownTest {

@@ -16,8 +16,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A guest's clock falls behind while the VM is paused. These tests use a fake guest agent to verify
- * that the clock is corrected, or else that its lag is reported.
+ * A guest's clock falls behind while the VM is paused. Belay corrects the clock through the guest
+ * agent, and reports the lag if that fails. These tests use a fake agent.
  */
 @Timeout(300)
 @SuppressWarnings("NullAway.Init")
@@ -74,7 +74,8 @@ class GuestClockTest {
         guestClock.start();
 
         awaitUntil(() -> agent.commands.contains("guest-get-time"));
-        // A second query proves that the first attempt has finished.
+        // A second guest-get-time command proves that the first attempt to correct the clock has
+        // finished.
         simulatePause(Duration.ofSeconds(1));
         awaitUntil(() -> commandCount("guest-get-time") == 2);
         assertThat(agent.clockUpdates).isEmpty();

@@ -18,7 +18,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Uses a fake guest agent to verify that a guest's file systems are always thawed, even if the
- * caller that froze them fails.
+ * caller that froze them fails. A session's {@code read} blocks until the session ends, and then
+ * returns no data.
  */
 @Timeout(300)
 class GuestFreezeSessionTest {
@@ -71,7 +72,7 @@ class GuestFreezeSessionTest {
         awaitThawed();
     }
 
-    /** The caller may hang or lose its connection, and then never closes the session. */
+    /** A caller that hangs or loses its connection never closes the session. */
     @Test
     void thawsAfterMaximumFreezeDuration() throws IOException {
         var session = GuestFreezeSession.begin(replica, LONG_TIMEOUT, Duration.ofMillis(1));
@@ -112,7 +113,7 @@ class GuestFreezeSessionTest {
                 .until(() -> agent.commands.contains("guest-fsfreeze-thaw"));
     }
 
-    /** Some guests disable both commands. */
+    /** Some guests disable both the freeze and the thaw command. */
     @Test
     void stopsRetryingWhenAgentRefusesFreezeAndThaw() {
         agent.refusesToFreeze = true;
@@ -125,8 +126,8 @@ class GuestFreezeSessionTest {
     }
 
     /**
-     * {@link GuestClock} checks for frozen file systems when it starts. This also covers a guest
-     * that was frozen on another server.
+     * On startup, {@link GuestClock} checks for frozen file systems. The same check also finds a
+     * guest that was frozen on another server.
      */
     @Test
     void thawsGuestLeftFrozenByPreviousNodeProcess() {

@@ -27,8 +27,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a QEMU in the {@code internal-error} state, from which the guest cannot resume. A running
- * guest reaches that state only under KVM, so the tests simulate it.
+ * Tests a QEMU in the {@code internal-error} state, from which the guest cannot resume. The tests
+ * simulate that state, because it occurs only under KVM and the tests run without KVM.
  */
 @Timeout(300)
 class QemuInternalErrorTest {
@@ -79,8 +79,8 @@ class QemuInternalErrorTest {
     }
 
     /**
-     * Forces a real QEMU into that state by patching the run state in a migration stream and
-     * loading the stream.
+     * Forces a real QEMU into {@code internal-error} by loading a migration stream whose run state
+     * was patched.
      */
     @Test
     @Tag("failover")

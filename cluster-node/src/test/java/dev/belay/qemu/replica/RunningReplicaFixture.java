@@ -25,8 +25,8 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.stream.Stream;
 
 /**
- * Creates a {@link Replica} (a VM's process on this server) in the running state, and collects its
- * events. Any process can take the place of QEMU.
+ * Creates a running {@link Replica} and collects its events. Any process can take the place of both
+ * QEMU and its watchdog.
  */
 final class RunningReplicaFixture {
     private static final ReplicaId REPLICA_ID =

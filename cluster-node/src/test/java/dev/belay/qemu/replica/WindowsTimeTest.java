@@ -12,6 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class WindowsTimeTest {
+    /** "VMT" is an arbitrary zone name. POSIX offsets are positive west of Greenwich. */
     @ParameterizedTest
     @CsvSource({
         "America/New_York, 2026-01-15T00:00:00Z, TZ=VMT+5:00",

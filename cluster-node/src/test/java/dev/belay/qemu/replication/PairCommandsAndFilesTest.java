@@ -40,11 +40,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests the QEMU command lines and the files of a pair, which is a VM's primary and secondary
- * instance. No QEMU is started.
+ * Tests the QEMU command lines and the files of a lockstep VM's primary and secondary, without
+ * starting QEMU. In paths and block node names, "leg" means a disk copy, and "e8" means epoch 8.
  *
- * <p>The secondary keeps its latest writes in overlay files. When it takes over, it marks its disks
- * as "overlaid" until it has merged those files.
+ * <p>The secondary keeps its latest writes in overlay files. After a takeover, a marker prevents
+ * the deletion of the overlays until they are merged into the disks. {@code markOverlaysUnmerged}
+ * sets that marker, and returns all disks that still have unmerged overlays.
  */
 class PairCommandsAndFilesTest {
     private static final DiskSpec ROOT_DISK =
@@ -284,7 +285,7 @@ class PairCommandsAndFilesTest {
         assertThat(diskCopies.markOverlaysUnmerged(vm, epoch, List.of("root", "data")))
                 .containsExactlyInAnyOrder("root", "data");
         diskCopies.markMerged(vm, epoch, dataDisk);
-        // A restarted node repeats the takeover.
+        // Belay repeats the takeover after a restart, and so marks the overlays again.
         var afterRestart = new DiskCopyFiles(settings(dir, dir));
         assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of("root"))).containsExactly("root");
         assertThat(afterRestart.markOverlaysUnmerged(vm, epoch, List.of())).containsExactly("root");

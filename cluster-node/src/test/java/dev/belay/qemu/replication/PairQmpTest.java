@@ -33,8 +33,8 @@ class PairQmpTest {
     private Path dir;
 
     /**
-     * QEMU's "yank" command forcibly closes a list of connections. It fails if QEMU has closed any
-     * of them since they were listed.
+     * QEMU's "yank" command forcibly closes connections that "query-yank" has listed. "yank" fails
+     * if a listed connection has closed in the meantime.
      */
     @Test
     void yankRetriesWhenConnectionClosesConcurrently() throws Exception {

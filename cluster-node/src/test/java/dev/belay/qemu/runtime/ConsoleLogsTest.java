@@ -13,6 +13,7 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/** Each replica (process) of a VM has its own console log. A higher epoch means a newer replica. */
 class ConsoleLogsTest {
     private static final VmName WEB = new VmName("web");
 

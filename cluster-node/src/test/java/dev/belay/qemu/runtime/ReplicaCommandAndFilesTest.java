@@ -39,7 +39,8 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests the QEMU command line, manifest and status files of a replica (a VM's process on one
- * server). QEMU is not run.
+ * server), without running QEMU. In the expected strings, "leash" is the watchdog process, a "leg"
+ * is a disk copy, and "e7" is epoch 7.
  */
 class ReplicaCommandAndFilesTest {
     private static final DiskSpec SCRATCH_DISK =
@@ -177,7 +178,7 @@ class ReplicaCommandAndFilesTest {
     }
 
     /**
-     * After Belay restarts, it identifies the ISO in a drive by the name of its QEMU block node.
+     * After a restart, Belay uses the name of the QEMU block node to tell which ISO is in a drive.
      */
     @Test
     void derivesBlockNodeNameFromIsoPath() {
@@ -198,7 +199,10 @@ class ReplicaCommandAndFilesTest {
                 .contains("ide-cd,id=cdrom1,bus=ahci0.1,bootindex=2");
     }
 
-    /** VMs started by an earlier release keep running while the node is updated. */
+    /**
+     * VMs keep running while the node is updated, so the node must be able to read the manifests of
+     * an earlier release.
+     */
     @Test
     void usesDefaultsForFieldsMissingFromOlderManifest() throws IOException {
         var manifest =

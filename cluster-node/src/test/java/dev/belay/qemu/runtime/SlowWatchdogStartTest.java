@@ -22,8 +22,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Simulates a machine so busy that the lease deadline passes before the watchdog has started. */
 class SlowWatchdogStartTest {
     /**
-     * A fake watchdog that accepts only the deadline 3, which the third attempt supplies. It
-     * reports any other deadline as expired.
+     * A fake of the watchdog program {@code belay-leash}. It accepts only the lease deadline 3,
+     * which the third start attempt uses. It reports any other deadline as expired.
      */
     private static final String FAKE_WATCHDOG =
             """
@@ -40,6 +40,7 @@ class SlowWatchdogStartTest {
     @SuppressWarnings("NullAway.Init")
     private Path dir;
 
+    /** Each start attempt gets the next deadline: 1, 2, 3. After that, the lease is lost. */
     private final AtomicLong leaseDeadline = new AtomicLong();
 
     private Manifest.WatchedProcess startWatchdog() throws IOException {

@@ -8,13 +8,13 @@ import java.net.Socket;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * Sends data continuously over one TCP connection to an echo server in the guest, and measures the
- * round-trip times.
+ * Sends data continuously over one TCP connection to an echo server, and measures the round-trip
+ * times. The client runs in the network namespace "lan", and the server in the namespace "guest".
  */
 final class EchoTraffic implements AutoCloseable {
     private static final int PORT = 7;
 
-    /** The payload fills several Ethernet frames. */
+    /** Large enough to span several Ethernet frames. */
     private static final int PAYLOAD_BYTES = 8000;
 
     private static final long STALL_PROBE_MILLIS = 10;

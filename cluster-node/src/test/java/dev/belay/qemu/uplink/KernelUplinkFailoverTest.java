@@ -29,8 +29,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * When a server loses its uplink to the client network, another server relays the guest's traffic.
- * These tests use the real kernel and require root.
+ * Tests that another server relays the guest's traffic when the guest's server, alpha, loses its
+ * uplink to the client network. These tests use the real kernel and require root.
  */
 @Tag("network")
 @Timeout(900)
@@ -107,14 +107,18 @@ class KernelUplinkFailoverTest {
         network.close();
     }
 
+    /**
+     * A relay has a tunnel device on its bridge. The device's name starts with the tap prefix and
+     * the letter "l".
+     */
     private boolean isRelaying(ServerName server) {
         return network.ipOutput(server.value(), "link show master br0")
                 .contains(UplinkTestNetwork.tapNames(server).prefix() + "l");
     }
 
     /**
-     * Waits until a server other than {@code excluded} relays the traffic, and returns that server.
-     * Either candidate may be chosen, depending on which has already checked its own uplink.
+     * Returns the relay. It may be bravo or charlie, depending on which has already checked its own
+     * uplink.
      */
     private ServerName awaitRelayOtherThan(ServerName excluded) {
         return await().atMost(TIMEOUT)
@@ -175,7 +179,8 @@ class KernelUplinkFailoverTest {
         try (var echo = new EchoTraffic(network)) {
             await().atMost(TIMEOUT).until(() -> uplink(ALPHA).gatewayReachable());
             awaitTraffic(echo);
-            // Disable ARP too, because Linux replies for all of its addresses on every interface.
+            // Detach alpha's port from the switch. Disable ARP on the port too, or Linux would
+            // still reply there for the gateway's address.
             network.ipBatch("lan", "link set dev l1 nomaster arp off\n");
             awaitRelay();
             awaitTraffic(echo);
@@ -254,7 +259,7 @@ class KernelUplinkFailoverTest {
 
     /**
      * Sends numbered datagrams from the guest, and returns the numbers that the client receives.
-     * They are broadcast so that they take every available path.
+     * The datagrams are broadcast, so that they take every available path.
      */
     private List<Integer> datagramsFromGuest() throws Exception {
         var receivedIds = new ArrayList<Integer>();

@@ -30,8 +30,9 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A restarted node must forward lease grants to the watchdogs of running VMs before it has
- * reattached to those VMs.
+ * A restarted node must forward lease grants to its VMs' watchdogs even before it has reattached to
+ * the VMs. Otherwise a watchdog's deadline could expire in the meantime, and the watchdog would
+ * pause or kill its VM.
  */
 @Timeout(120)
 class DiscoveredWatchdogsTest {

@@ -9,8 +9,12 @@ import dev.belay.decision.backup.BackupPlanInput;
 import dev.belay.decision.backup.SnapshotRecord;
 
 /**
- * Registers the types for VM snapshots, backup locks and undoing a revert. They use class IDs 800
- * to 849.
+ * Registers the Kryo types for VM snapshots, reverts and backup locks. The class IDs 800 to 849 are
+ * shared with {@link DecisionTypes}.
+ *
+ * <p>A persisted type is stored in the journal under its registered name. A nested type occurs only
+ * inside other objects. The argument of {@code since} is the cluster version that introduced the
+ * type.
  */
 final class BackupTypes {
     private BackupTypes() {}

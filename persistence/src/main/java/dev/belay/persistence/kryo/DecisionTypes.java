@@ -55,8 +55,11 @@ import java.util.function.Function;
 
 /**
  * Registers the events, snapshots, inputs and actions of the event-sourced VM, server and cluster
- * entities. They use class IDs 200 to 499 and 800 to 849. Manifests are part of the stored data, so
- * many of them keep the former name of their class.
+ * entities. They use class IDs 200 to 499 and 800 to 849.
+ *
+ * <p>A manifest is part of the stored data, so it does not change when its class is renamed. {@code
+ * since(n)} gives the cluster version that introduced a type. The last arguments of {@code
+ * extensible} give the number of components that the record has in each successive cluster version.
  *
  * <p>IDs 216, 223 and 224 were used before the first release, and must not be reused. If a type's
  * manifest versions do not start at 1, the lower versions were never released.

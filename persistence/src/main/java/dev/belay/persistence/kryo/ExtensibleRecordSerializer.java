@@ -12,9 +12,10 @@ import java.util.Objects;
  * Serializes a record that gains components in later versions. The format is the number of
  * components, followed by their values in declaration order.
  *
- * <p>Components added after the first version are omitted from the end of the output if they have
- * their default values. An older node can therefore read a newer node's data as long as no new
- * component is in use. Otherwise the older node fails explicitly instead of dropping data.
+ * <p>Trailing components are omitted if they were added after the first version and have their
+ * default values. A node on an earlier version can therefore read the record as long as all newer
+ * components have their defaults. Otherwise, that node throws an exception instead of dropping
+ * data.
  */
 final class ExtensibleRecordSerializer<R extends Record> extends Serializer<R> {
     private final Class<R> type;

@@ -28,8 +28,8 @@ public final class KryoCodec {
     private final IntSupplier clusterVersion;
 
     /**
-     * One pool per combination of legacy formats, because those formats replace a Kryo instance's
-     * serializers.
+     * Holds one pool per combination of legacy formats. A legacy format replaces some of a Kryo
+     * instance's serializers, so an instance can serve only one combination.
      */
     private final Map<List<LegacyFormat<?>>, Pool<Kryo>> kryoPools = new ConcurrentHashMap<>();
 
@@ -66,8 +66,7 @@ public final class KryoCodec {
     }
 
     /**
-     * Creates a codec that does not support actor references, for tests of stored types.
-     *
+     * Creates a codec for tests of stored types. This codec does not support actor references.
      * @throws IllegalArgumentException if IDs, manifests or classes collide
      */
     public static KryoCodec of(Collection<? extends KryoTypes> types) {
@@ -99,14 +98,18 @@ public final class KryoCodec {
     }
 
     /**
-     * Returns whether the manifest belongs to a legacy format. Data in such a format is upcast
-     * (converted to the current type) when it is read.
+     * Returns whether the manifest belongs to a legacy storage format. Data in such a format is
+     * upcast (converted to the current type) when it is read. Returns false for all message
+     * manifests.
      */
     public boolean isLegacyManifest(String manifest) {
         return types.findEntry(manifest).map(TypeTable.ManifestEntry::needsUpcast).orElse(false);
     }
 
-    /** Returns the lowest cluster version in which all nodes can read the object. */
+    /**
+     * Returns the lowest {@link ClusterVersion} at which all nodes can read the object. The object
+     * must not be written at a lower version.
+     */
     public int requiredVersion(Object object) {
         return types.requiredVersion(object);
     }
@@ -133,7 +136,6 @@ public final class KryoCodec {
         return toBytes(object, manifest(object));
     }
 
-    /** Serializes the object in the format of the given manifest. */
     public byte[] toBytes(Object object, String manifest) {
         var pool =
                 poolFor(
@@ -154,8 +156,8 @@ public final class KryoCodec {
                             .formatted(manifest, e.getMessage()),
                     e);
         } finally {
-            // After a failure, the Kryo instance's state is undefined, so it is not returned to the
-            // pool.
+            // A failure leaves the Kryo instance in an undefined state, so reuse the instance only
+            // after a success.
             if (succeeded) {
                 pool.free(kryo);
                 outputPool.free(out);

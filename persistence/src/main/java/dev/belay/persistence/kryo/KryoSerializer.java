@@ -57,7 +57,6 @@ public final class KryoSerializer extends SerializerWithStringManifest {
         });
     }
 
-    /** Returns the codec that an actor system uses. */
     public static KryoCodec codec(ActorSystem<?> system) {
         var serializer =
                 SerializationExtension.get(system).serializerByIdentity().apply(IDENTIFIER);

@@ -7,11 +7,10 @@ import java.util.function.Function;
  * Registers the types that one module serializes. Implementations are listed in {@code
  * belay.kryo.types}, and need a public no-argument constructor.
  *
- * <p>Each class has a numeric ID, which is serialized whenever the declared type of a field is not
- * enough to identify the class. An ID must therefore never be reused for another class. The ranges
- * are: 0 to 99 for built-in types, 100 to 199 for {@code dev.belay.model}, 200 to 499 for events
- * and snapshots of entities, and 500 to 999 for messages between nodes. IDs from 1000 are
- * unassigned.
+ * <p>Each class has a numeric ID that identifies it in serialized data. Never reuse an ID, or
+ * existing data would be read as the wrong class. The ranges are: 0 to 99 for built-in types, 100
+ * to 199 for {@code dev.belay.model}, 200 to 499 and 800 to 849 for the types of entities, and the
+ * rest of 500 to 999 for messages between nodes. IDs from 1000 are unassigned.
  *
  * <p>The cluster version determines which formats may be written. It is raised only when all nodes
  * can read the new formats.
@@ -19,10 +18,7 @@ import java.util.function.Function;
 public interface KryoTypes {
     void register(Registry registry);
 
-    /**
-     * The cluster version that introduced a type. The type cannot be stored or sent until the
-     * cluster reaches that version.
-     */
+    /** The cluster version that introduced a type, as declared by {@link Registry#since}. */
     record Since(int version) {}
 
     static Since since(int version) {
@@ -93,26 +89,24 @@ public interface KryoTypes {
                 int id, R defaults, int initialComponentCount, int... laterComponentCounts);
 
         /**
-         * Declares the types and enum constants that a cluster version introduces. They cannot be
-         * stored or sent until the cluster has reached that version.
-         *
+         * Declares the types and enum constants that a cluster version introduces. Such records and
+         * constants cannot be stored or sent until the cluster has reached that version. Declaring
+         * an enum class does not restrict its constants.
          * @param additions registered classes, or constants of registered enums
          */
         void since(int version, Object... additions);
 
         /**
-         * Makes a persisted type use an earlier release's format, so that older nodes can read it.
-         * Values that use a newer feature are still written in the current format.
-         *
+         * Writes a persisted type in an earlier release's format, so that nodes of that release can
+         * read it. A value that uses a newer feature is still written in the current format.
          * @param manifest an old manifest that is registered for {@code type} through {@link
-         *     #upcast}; its legacy formats must support writing
+         * #upcast}; its legacy formats must support writing
          */
         void writtenAs(String manifest, Class<?> type);
 
         /**
-         * Converts certain messages to a different record for sending, to preserve a released
-         * manifest and wire format.
-         *
+         * Converts some messages to another record type before they are sent, to preserve a
+         * released manifest and wire format.
          * @param wireType must be registered through {@link #nested}
          * @param toWire returns empty for messages to which this conversion does not apply
          */

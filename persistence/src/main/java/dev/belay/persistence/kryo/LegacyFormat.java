@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.function.Function;
 
 /**
- * An earlier serialization format of a nested type, for use with {@link KryoTypes.Registry#upcast}.
- *
+ * An earlier serialization format of a type that is embedded in messages or events. It is used with
+ * {@link KryoTypes.Registry#upcast}.
  * @param reader reads the legacy bytes as the current type
  * @param writer writes the current type as legacy bytes
  */
@@ -46,9 +46,9 @@ public record LegacyFormat<N>(Class<N> currentType, Reader<N> reader, Writer<N> 
     }
 
     /**
-     * Returns the format that a record had before it became extensible. That format has no
-     * component count, and sorts the components by their serialized names.
-     *
+     * Returns the format that a record had before it was registered with {@link
+     * KryoTypes.Registry#extensible}. That format has no component count, and sorts the components
+     * by their serialized names.
      * @param defaults provides the values of components that the legacy format lacks
      * @param componentNames the serialized names of the components in the legacy format
      */

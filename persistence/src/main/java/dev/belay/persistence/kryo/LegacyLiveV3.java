@@ -15,8 +15,8 @@ import java.util.Optional;
 
 /**
  * Version 3 of the stored format of {@link Live}, the state of a running server. It predates health
- * reports for server components. The serialized field names determine the field order, so they must
- * not change.
+ * reports for server components. The serialized field names must not change, because they determine
+ * the order in which the fields are stored.
  */
 record LegacyLiveV3(
         Server server,

@@ -15,9 +15,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Version 4 of the stored format of {@link Live}, the state of a running server. It predates the
- * list of missing prerequisites for VMs. The serialized field names determine the field order, so
- * they must not change.
+ * Version 4 of the stored format of {@link Live}, the state of a running server. This version does
+ * not yet record which VM prerequisites the server lacks. Do not change the serialized field names,
+ * because they determine the order of the stored fields.
  */
 record LegacyLiveV4(
         Server server,

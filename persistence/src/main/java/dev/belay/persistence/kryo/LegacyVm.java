@@ -18,11 +18,12 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * A VM as the first two releases stored it, in formats 1 and 2. Both formats use one flat record
- * and write no component counts. Format 1 lacks the VM's current problem, its shutdown settings,
- * and support for read-only, added and orphaned disks.
+ * A VM as the first two releases stored it, in formats 1 and 2. Both formats store a VM as one flat
+ * record. Unlike later formats, they do not store how many components a record has. Format 2 added
+ * components at the end of some record types.
  *
- * <p>The components and their serialized names, which the strings below list, must never change.
+ * <p>The strings in this class, such as "legs" and "heirTo", are the names that the components had
+ * in those releases. Never change the components or these names.
  */
 record LegacyVm(
         VmSpec spec,

@@ -28,8 +28,9 @@ import dev.belay.server.UplinkFailoverActor;
 import dev.belay.vm.VmEntity;
 
 /**
- * Registers the messages that nodes exchange. Manifests are part of the wire format, so many of
- * them keep the former name of their class.
+ * Registers the messages that nodes exchange. Each message has a class ID and a manifest string.
+ * Both are part of the wire format, so a manifest stays the same when its class is renamed. {@code
+ * since} gives the cluster version that introduced a type.
  *
  * <p>Messages use class IDs 500 to 799 and 850 to 999. IDs 503, 504, 539, 574, 600 and 610 are
  * retired, and must not be reused.

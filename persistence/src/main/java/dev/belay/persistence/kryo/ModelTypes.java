@@ -34,8 +34,9 @@ import dev.belay.model.spec.ProtectionLevel;
 public final class ModelTypes implements KryoTypes {
     @Override
     public void register(Registry registry) {
-        // For an extensible record, the trailing numbers are its component counts in cluster
-        // version 1, 2, and so on.
+        // An extensible record can gain components over time. The last arguments of its
+        // registration are its component counts in cluster versions 1, 2, and so on. "since" gives
+        // the cluster version that introduced a type or constant.
         registry.nested(100, VmName.class);
         registry.nested(101, ServerName.class);
         registry.nested(102, Epoch.class);

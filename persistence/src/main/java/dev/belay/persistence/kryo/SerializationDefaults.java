@@ -19,8 +19,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Default instances of a VM and its nested records. If stored data lacks a record component, its
- * value is taken from these instances, so they must never change.
+ * Default instances of a VM and its nested records. If stored data lacks a record component, the
+ * component's value is taken from these instances. Never change the instances, because that would
+ * change the meaning of stored data.
  */
 final class SerializationDefaults {
     static final VmSpec SPEC = VmSpec.of(new VmName("unnamed"), 0);

@@ -17,10 +17,11 @@ import java.util.Optional;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Registers the requests to singletons, which are entities that exist once per cluster. Release
- * 0.2.0 had a separate request message for each of its six singletons. For compatibility, requests
- * to these six are still sent with the old manifests and wire formats. Newer singletons need no
- * entry here.
+ * Registers the request messages for singletons, which are entities that exist once per cluster.
+ * Release 0.2.0 had a separate request message for each of its six singletons. For compatibility,
+ * requests for those six keep their old wire formats and manifests. The odd manifest names
+ * ("Petition", "Say", "Plea" and so on) all just mean "request". Newer singletons need no entry
+ * here.
  */
 final class SingletonRequests {
     private SingletonRequests() {}

@@ -51,6 +51,10 @@ final class TypeTable implements KryoTypes.Registry {
         persistedManifests.add(manifest);
     }
 
+    /**
+     * Registers a message type. If the type has a legacy format, the given manifest names that
+     * format. The current format is then named by the manifest plus "/2".
+     */
     @Override
     public void message(int id, String manifest, Class<?> type, LegacyFormat<?>... legacyFormats) {
         nested(id, type);
@@ -80,6 +84,10 @@ final class TypeTable implements KryoTypes.Registry {
         }
     }
 
+    /**
+     * Assigns a class ID. Every type needs an ID, so the methods for top-level types call this
+     * method too.
+     */
     @Override
     public void nested(int id, Class<?> type) {
         if (id < MIN_ID) {
@@ -144,7 +152,8 @@ final class TypeTable implements KryoTypes.Registry {
     }
 
     /**
-     * Returns the persisted types and the message types, but not the types that only occur nested.
+     * Returns the persisted types and the message types, but not the types that occur only inside
+     * them.
      */
     List<Class<?>> topLevelTypes() {
         return List.copyOf(manifestsByClass.keySet());
@@ -185,7 +194,10 @@ final class TypeTable implements KryoTypes.Registry {
         return new WireValue(manifest(object), object);
     }
 
-    /** Returns the manifest of the oldest format that can represent the object without loss. */
+    /**
+     * Returns the manifest registered through {@link #writtenAs}, if there is one and the first
+     * cluster version supports the object. Otherwise returns the current manifest.
+     */
     private Optional<String> manifest(Object object) {
         var legacyManifest = legacyManifestsByClass.get(object.getClass());
         return legacyManifest != null
@@ -199,7 +211,6 @@ final class TypeTable implements KryoTypes.Registry {
         return versionRequirements.requiredVersion(toWireValue(object).value());
     }
 
-    /** Returns the type's serializer if the type is registered as an extensible record. */
     Optional<ExtensibleRecordSerializer<?>> extensibleSerializer(Class<?> type) {
         return versionRequirements.extensibleSerializer(type);
     }

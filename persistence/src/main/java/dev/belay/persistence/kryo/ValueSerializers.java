@@ -87,7 +87,10 @@ final class ValueSerializers {
         }
     }
 
-    /** Writes constants by name, so they may be added and reordered, but not renamed. */
+    /**
+     * Writes enum constants by name. Stored values remain readable when constants are added or
+     * reordered, but not when a constant is renamed.
+     */
     static final class EnumSerializer extends Serializer<Object> {
         private final Map<String, Object> constants = new HashMap<>();
         private final String enumName;

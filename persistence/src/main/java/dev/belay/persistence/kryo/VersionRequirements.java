@@ -9,7 +9,10 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Determines the lowest cluster version in which all nodes can deserialize a given object. */
+/**
+ * Determines the lowest cluster version (the feature level that all nodes support) at which a given
+ * object can be deserialized.
+ */
 final class VersionRequirements {
     /**
      * The cluster version that introduced each class or enum constant. A missing entry means the

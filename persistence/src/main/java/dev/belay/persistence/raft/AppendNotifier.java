@@ -22,6 +22,7 @@ final class AppendNotifier implements AutoCloseable {
             Executors.newSingleThreadExecutor(
                     Thread.ofPlatform().name("journal-news").daemon().factory());
 
+    /** Adds the listener and returns an action that removes it. */
     Runnable addListener(Runnable listener) {
         listeners.add(listener);
         return () -> listeners.remove(listener);

@@ -49,7 +49,6 @@ public final class JournalExtension implements Extension {
         return feed;
     }
 
-    /** The ID through which Pekko creates the extension. */
     public static final class Id extends AbstractExtensionId<JournalExtension>
             implements ExtensionIdProvider {
         @Override

@@ -53,13 +53,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This node's access to the journal, the cluster's Raft-replicated event store. It consists of a
- * client that sends requests to the leader and, if the node is a voter, a local Raft peer. The
- * journal does not depend on an actor system, because leases and cluster formation are needed
- * before the actor system exists. The node starts the journal first and closes it last.
+ * Gives this node access to the journal, which is the cluster's Raft-replicated event store
+ * ("cluster log" in user-facing text). Every node has a client that sends requests to the leader. A
+ * voting node also runs a local voter (a Raft peer). The voters are either fixed by the
+ * configuration, or dynamic. Dynamic voters change as nodes join and leave.
  *
- * <p>All operations are asynchronous and complete within the request timeout. Failures are reported
- * as a {@link JournalException}. Futures are completed on virtual threads.
+ * <p>The node starts the journal first and closes it last. The journal must work without an actor
+ * system, because it is needed earlier, for leases and for founding the Pekko cluster.
+ *
+ * <p>Quorum reads and writes of the journal are asynchronous. They complete within the request
+ * timeout, on virtual threads, and report failures as a {@link JournalException}. Operations on the
+ * set of voters may take longer or fail with other exceptions.
  */
 public final class RaftJournal implements LeaseAuthority, ClusterFormation, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(RaftJournal.class);
@@ -110,7 +114,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
             throws IOException {
         this.settings = settings;
         this.onFatal = onFatal;
-        // The peer's first notifications can arrive before the client exists.
+        // The local voter's first notifications can arrive before the client exists.
         var clientFuture = new CompletableFuture<JournalClient>();
         localVoter =
                 settings.isVoter()
@@ -131,10 +135,10 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Starts the client, and the Raft peer if this node is a voter. Does not wait for a quorum.
-     *
-     * @param onFatal called at most once, when the peer cannot continue; the node process must then
-     *     exit, and recovers on its next start
+     * Starts the client and, on a voting node, the local voter. This method does not wait for a
+     * quorum.
+     * @param onFatal called at most once, when the voter cannot continue; the node process must
+     * then exit, and recovers on its next start
      * @throws IOException if the port is in use or the directory is unusable
      */
     public static RaftJournal start(JournalSettings settings, Consumer<String> onFatal)
@@ -267,7 +271,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         }
     }
 
-    // Leases and formation
+    // Leases and Pekko cluster formation
 
     @Override
     public CompletionStage<Verdict> renew(ServerName server, Incarnation incarnation) {
@@ -335,8 +339,8 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     /**
      * Allows a voter to start over after losing its data. The voter is removed from the Raft
      * configuration until it has returned and caught up. This method is idempotent, and needs the
-     * other voters to form a majority. It fails with {@link JournalException.Refused} if the node
-     * still has its data or is not a voter.
+     * other voters to form a majority. It fails with {@link JournalException.Refused} if the named
+     * node still has its data or is not a voter.
      */
     public CompletionStage<Void> readmit(String name) {
         if (settings.hasDynamicVoters()) {
@@ -472,7 +476,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return client.voterIds().stream().map(VoterIds::nodeName).allMatch(node::equals);
     }
 
-    /** Returns the voters that are running and have a directory for this journal. */
+    /** Returns the voters that are running and have a journal directory. */
     private CompletableFuture<Set<String>> findResponsiveVoters(Set<String> ids) {
         Set<String> responsiveIds = ConcurrentHashMap.newKeySet();
         return CompletableFuture.allOf(
@@ -520,9 +524,9 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
     }
 
     /**
-     * Reports a fatal error if a voter stops responding while it is being added. Ratis (3.3.0) may
-     * wait for that voter forever, rejecting all other changes and leadership transfers, so this
-     * process must restart.
+     * Reports a fatal error if a voter stops responding while it is being added. The error makes
+     * this leader restart. Without the restart, Ratis (3.3.0) could wait for that voter forever,
+     * and would meanwhile reject all other voter changes and leadership transfers.
      */
     private void monitorVoterChange(
             CompletableFuture<VoterResponse> change, Set<String> addedVoters) {
@@ -548,7 +552,6 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
                 });
     }
 
-    /** Returns the voters in the local Raft configuration. */
     List<String> voterIds() throws IOException {
         return localVoter.orElseThrow().voterIds();
     }
@@ -585,7 +588,6 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return new Health(leader, isLeader(), client.timeSinceQuorumContact());
     }
 
-    /** Returns whether a majority has replied to this node within the given time. */
     public boolean hasQuorumContactWithin(Duration window) {
         return client.timeSinceQuorumContact().compareTo(window) <= 0;
     }
@@ -607,7 +609,7 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
 
     /**
      * Transfers leadership to another voter. Writes wait during the transfer, normally briefly. If
-     * the target does not take over, they wait until the transfer fails and a new leader is
+     * the target does not take over, writes wait until the transfer fails and a new leader is
      * elected.
      */
     public CompletionStage<Void> transferLeadership(String to) {
@@ -620,7 +622,6 @@ public final class RaftJournal implements LeaseAuthority, ClusterFormation, Auto
         return voter.transferLeadership(RaftPeerId.valueOf(id), timeout);
     }
 
-    /** Returns the leader's name, according to local state. */
     public Optional<String> leader() {
         return health().leader();
     }

@@ -26,10 +26,11 @@ import scala.jdk.javaapi.FutureConverters;
 /**
  * The Pekko Persistence journal plugin for the {@link RaftJournal}.
  *
- * <p>A write is <em>rejected</em> if an event's guard (precondition) does not hold or the event
- * cannot be serialized, which guarantees that nothing was stored. A write <em>fails</em> on a
- * sequence number conflict or a timeout, so that the entity stops and replays before its next
- * decision (safety.md 4).
+ * <p>Pekko distinguishes rejected writes from failed writes. A write is <em>rejected</em> if an
+ * event's guard (precondition) does not hold or the event cannot be serialized. A rejection
+ * guarantees that nothing was stored. A write <em>fails</em> on a sequence number conflict or a
+ * timeout. After a failure, the entity stops and replays its events before its next decision
+ * (safety.md 4).
  */
 public final class RaftJournalPlugin extends AsyncWriteJournal {
     private static final List<String> ENTITY_PREFIXES = List.of("vm|", "server|", "cluster|");
@@ -101,8 +102,8 @@ public final class RaftJournalPlugin extends AsyncWriteJournal {
     }
 
     /**
-     * Returns whether the ID belongs to a VM, server or cluster entity, as opposed to internal
-     * state such as that of Pekko's sharding.
+     * The cluster's event history covers the VM, server and cluster entities. It excludes internal
+     * state, such as that of Pekko's sharding.
      */
     static boolean belongsInHistory(String persistenceId) {
         return ENTITY_PREFIXES.stream().anyMatch(persistenceId::startsWith);

@@ -243,7 +243,11 @@ class KryoCodecTest {
 
     record TownList(List<Object> towns) {}
 
-    /** Returns a codec that registers the class of {@code defaults} as an extensible record. */
+    /**
+     * Returns a codec that registers the class of {@code defaults} as extensible, so that later
+     * cluster versions may append record components. Version 1 has two components.
+     * @param laterComponentCounts the number of components in each later version
+     */
     private static KryoCodec townCodec(Record defaults, int... laterComponentCounts) {
         return KryoCodec.of(
                 List.of(registry -> {

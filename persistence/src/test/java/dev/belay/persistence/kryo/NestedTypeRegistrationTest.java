@@ -11,7 +11,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /**
- * Detects unregistered nested types, which would otherwise fail to serialize in a running cluster.
+ * Checks that the records and enums to which a registered record refers are also registered with
+ * Kryo. An unregistered type would fail to serialize in a running cluster. Implementations of an
+ * interface-typed component are not checked.
  */
 class NestedTypeRegistrationTest {
     @Test

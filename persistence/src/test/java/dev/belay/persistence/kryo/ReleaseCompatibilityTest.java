@@ -39,13 +39,15 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that this build and the last release can read each other's serialized data, using the
- * release's actual classes. The test covers everything that may be stored or sent during a rolling
- * update, before the cluster version is upgraded.
+ * Checks that this build and the previous release can read each other's serialized data, using the
+ * release's actual classes. The test uses random samples of the values that may be stored or sent
+ * during a rolling update, before the cluster version is upgraded.
  */
 @Tag("update")
 class ReleaseCompatibilityTest {
-    /** The class names in the last release's jars. Do not update them when a class is renamed. */
+    /**
+     * The class names in the previous release's jars. Do not update them when a class is renamed.
+     */
     private static final ClassNames PREVIOUS_RELEASE_NAMES =
             new ClassNames(
                     "dev.belay.persistence.kryo.KryoSerializer",
@@ -77,9 +79,7 @@ class ReleaseCompatibilityTest {
     private static Node previousReleaseNode;
     private static Node currentNode;
 
-    /**
-     * An extensible record's defaults, and its number of components in the first cluster version.
-     */
+    /** Describes a record type that may gain components in later cluster versions. */
     private record ExtensibleRecord(Object defaults, int originalComponentCount) {}
 
     private record ClassNames(String serializer, List<String> registrars, List<String> states) {}
@@ -145,7 +145,7 @@ class ReleaseCompatibilityTest {
         }
 
         /**
-         * Records one call to the registry. The kind of call is inferred from its arguments,
+         * Captures one call to the registry. The kind of call is inferred from its arguments,
          * because method names may differ between builds.
          */
         private void captureRegistration(Object[] arguments, Map<Object, Class<?>> registered) {
@@ -240,8 +240,9 @@ class ReleaseCompatibilityTest {
             }
             int sentCount = 0;
             for (int i = 0; i < SAMPLES_PER_TYPE; i++) {
-                // Reset added components in every other sample, because random values would rarely
-                // leave them all at their defaults.
+                // The previous release can read a value only if the components added since that
+                // release have their defaults. That is rare in random values, so reset all added
+                // components in half of the samples.
                 var value =
                         i % 2 == 0
                                 ? generator.generate(registration.getValue())
@@ -266,8 +267,7 @@ class ReleaseCompatibilityTest {
     }
 
     /**
-     * Returns whether the last release lacks the type. Types are matched by class ID or manifest,
-     * because a class may have been renamed or moved.
+     * Types are matched by class ID or manifest, because a class may have been renamed or moved.
      */
     private static boolean isNewSincePreviousRelease(Class<?> type)
             throws ReflectiveOperationException {

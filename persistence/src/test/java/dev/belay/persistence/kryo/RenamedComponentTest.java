@@ -13,6 +13,10 @@ import org.junit.jupiter.api.Test;
  * renamed. Components are serialized in the alphabetical order of their wire names.
  */
 class RenamedComponentTest {
+    /**
+     * Stands for an old build, in which the components were named {@code primary} and {@code
+     * holder}.
+     */
     record BeforeRename(@WireName("primary") String first, @WireName("holder") String second) {}
 
     record RenamedWithoutWireName(String primary, String secondary) {}

@@ -77,9 +77,11 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 /**
- * Checks that this build can read the data stored by every release. The samples are compared with
- * golden files, so their manifests and values, including the wording of their strings, must not
- * change.
+ * Checks that this build can read the data stored by every release.
+ *
+ * <p>The samples must equal the contents of the golden files, so even their oddly worded strings
+ * cannot be changed. Each sample is keyed by its manifest, which consists of the stored type name
+ * and a version. A manifest keeps the old name when its class is renamed.
  */
 class StoredTypesTest {
     private static final List<KryoTypes> TYPES =
@@ -196,7 +198,9 @@ class StoredTypesTest {
                             List.of(PRIMARY_REPLICA_ID)),
                     Optional.of(new Vm.Problem(TIMESTAMP, "its guest resets itself")));
 
-    /** A VM with a distinct value in every component. */
+    /**
+     * A format 2 VM whose specification also has a kernel, a NIC, a placement and a latency budget.
+     */
     private static final Vm FULLY_POPULATED_VM =
             FORMAT_2_VM.withIntent(
                     FORMAT_2_VM
@@ -252,8 +256,8 @@ class StoredTypesTest {
     }
 
     /**
-     * Nodes that run the second release must be able to read this build's data, so that an update
-     * can be rolled back.
+     * Belay's second release must be able to read this build's data, so that an update can be
+     * rolled back.
      */
     @Test
     void writesVmTypesInFormatOfSecondRelease() throws IOException {
@@ -290,7 +294,10 @@ class StoredTypesTest {
         return samples;
     }
 
-    /** Enum constants are stored by name, and the samples do not cover all of them. */
+    /**
+     * Enum constants are stored by name. They need their own test, because the samples do not cover
+     * all of them.
+     */
     @Test
     void enumConstantsKeepTheirNames() throws IOException {
         var constants =
@@ -561,6 +568,10 @@ class StoredTypesTest {
         return samples;
     }
 
+    /**
+     * Returns samples for drills (failover tests). The verdict {@code OTHERWISE} means that the
+     * outcome differed from the forecast.
+     */
     private static Map<String, Object> drillSamples() {
         var schedule = Optional.of(new DrillPlan.Schedule(3, 30, "Europe/Berlin", false));
         return Map.of(

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Checks that a voter catches up after downtime or the loss of its store. */
+/**
+ * Checks that a Raft voter catches up after downtime, or after losing its store (the file with its
+ * applied state).
+ */
 @Execution(ExecutionMode.CONCURRENT)
 class CatchUpTest {
     private static final int SNAPSHOT_THRESHOLD = 20;
@@ -122,7 +125,8 @@ class CatchUpTest {
             voters.stopAll();
             Files.delete(storeFile("a"));
             Files.write(storeFile("b"), new byte[100], StandardOpenOption.TRUNCATE_EXISTING);
-            // Simulate a power failure on c while the store was open.
+            // Simulate a power failure on c, by marking its store as left open during an earlier
+            // boot.
             Files.writeString(storeFile("c").resolveSibling("opened-at-boot"), "another boot");
             voters.names().forEach(voters::startVoter);
 

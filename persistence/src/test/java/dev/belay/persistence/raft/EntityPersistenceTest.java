@@ -119,6 +119,10 @@ class EntityPersistenceTest {
         assertThat(storedTexts()).containsExactly("one", "two", "three");
     }
 
+    /**
+     * The event's guard (precondition) fails, because the journal has never admitted the server
+     * "ghost".
+     */
     @Test
     void rejectsEventWhenGuardFails() {
         var entity = spawn(nodeA);
@@ -173,7 +177,9 @@ class EntityPersistenceTest {
                 .toList();
     }
 
-    /** Returns the entity's events from node B's copy, once that copy has caught up. */
+    /**
+     * Returns the entity's events from node B's copy of the journal, once that copy has caught up.
+     */
     private List<String> storedTexts() {
         long highestSequenceNr = TestVoters.awaitResult(voters.journal("b").highestSequenceNr(persistenceId));
         var feed = JournalExtension.get(Adapter.toTyped(nodeB.system)).feed();

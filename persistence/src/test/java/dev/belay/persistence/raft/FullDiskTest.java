@@ -44,8 +44,9 @@ class FullDiskTest {
     private final Map<String, Process> processes = new TreeMap<>();
 
     /**
-     * The latest output lines of each {@link VoterProcess}, by keyword: "status" precedes the
-     * newest event offset, "problem" a problem, and "fatal" the reason for exiting.
+     * The latest output of each {@link VoterProcess}, keyed by the first word of the line. A
+     * "status" line gives the newest event offset, a "problem" line explains why the voter cannot
+     * start, and a "fatal" line explains why it exits.
      */
     private final Map<String, Map<String, String>> outputByVoter = new ConcurrentHashMap<>();
 

@@ -33,7 +33,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import scala.jdk.javaapi.CollectionConverters;
 
-/** Runs the cases of Pekko's journal compatibility suite (JournalSpec) against three voters. */
+/**
+ * Runs the cases of Pekko's journal compatibility suite (JournalSpec) against a journal with three
+ * Raft voters.
+ */
 class JournalContractTest {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final long UNBOUNDED = Long.MAX_VALUE;

@@ -31,7 +31,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /**
  * Tests the two journal services that work without an actor system: renewing a server's lease (its
- * permission to run VMs), and deciding which node may create a new Pekko cluster.
+ * permission to run VMs), and deciding which node may found a new Pekko cluster. Each new cluster
+ * gets the next generation number. A run ID identifies one start of a node's process.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class LeaseAndFormationTest {

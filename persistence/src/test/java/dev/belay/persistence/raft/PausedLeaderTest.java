@@ -23,20 +23,22 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a Raft leader that is replaced while its process is paused. When it resumes, it still acts
- * as leader. It must not renew the lease of a server that was fenced during the pause (safety.md
- * 8).
+ * Tests a Raft leader that is replaced while its process is paused. After resuming, the old leader
+ * has not yet detected its replacement, but must not renew the lease of a server that was fenced
+ * during the pause (safety.md 8).
+ *
+ * <p>The old leader is voter "c", which runs in a separate JVM. The fenced server is "alpha".
  */
 class PausedLeaderTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final Incarnation INCARNATION = new Incarnation(1);
 
-    /** Allows for starting a separate JVM. */
     private static final Duration STARTUP_TIMEOUT = Duration.ofSeconds(150);
 
     /**
      * Voter "c" resolves {@code localhost} to this address, and the other voters resolve it to
-     * 127.0.0.1. All traffic between "c" and the others therefore passes through the proxies.
+     * 127.0.0.1. Proxies forward between the two addresses, so the test can isolate "c" by pausing
+     * the proxies.
      */
     private static final String LOCALHOST_OF_C = "127.0.0.2";
 
@@ -155,8 +157,8 @@ class PausedLeaderTest {
     }
 
     /**
-     * Fences a server while c is paused, then lets c run in isolation for a while before
-     * reconnecting it.
+     * Makes voter "c" renew alpha's lease repeatedly, and fences alpha while "c" is paused. Then
+     * "c" runs in isolation for a while before it is reconnected.
      */
     private void assertLeaseDeniedAfterFencingDuringPause(
             TestVoters voters, Process processC, List<PausableTcpProxy> proxies) throws Exception {
@@ -208,10 +210,7 @@ class PausedLeaderTest {
                 .isZero();
     }
 
-    /**
-     * Parses a line from the {@link VoterProcess}: "request" marks a renewal request, and "reply"
-     * its reply.
-     */
+    /** Records the lease renewal requests and replies that the {@link VoterProcess} prints. */
     private void onOutputLine(String line) {
         if (line.equals(VoterProcess.STARTED_LINE)) {
             isVoterCUp = true;

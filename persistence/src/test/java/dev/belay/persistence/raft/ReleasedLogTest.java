@@ -51,6 +51,7 @@ class ReleasedLogTest {
         appliesAllCommandsAndReadsAllEvents("0.3.0");
     }
 
+    /** The first release has no version number, and is named after its commit. */
     @Tag("update")
     @ParameterizedTest
     @ValueSource(strings = {"126c844", "0.1.0", "0.2.0"})

@@ -44,7 +44,10 @@ class ReleasedVotersTest {
     private static final List<String> VOTERS = List.of("alpha", "bravo", "web");
     private static final ReleaseClassLoader PREVIOUS_RELEASE = ReleaseClassLoader.forPreviousRelease();
 
-    /** Excludes messages that are sent only during or after the version upgrade. */
+    /**
+     * Excludes messages that raise or report a newer cluster version. They are sent only once all
+     * nodes run the current build.
+     */
     private static final Predicate<Object> SUPPORTED_BY_PREVIOUS_RELEASE =
             value ->
                     !(value instanceof Command.UpgradeVersion)

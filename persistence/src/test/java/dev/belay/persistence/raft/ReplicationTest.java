@@ -15,7 +15,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** Checks that acknowledged writes survive failures and restarts in a group of three voters. */
+/**
+ * Checks that acknowledged writes survive failures and restarts in a group of three voters, named
+ * "a", "b" and "c".
+ */
 @Execution(ExecutionMode.CONCURRENT)
 class ReplicationTest {
     @TempDir Path directory;

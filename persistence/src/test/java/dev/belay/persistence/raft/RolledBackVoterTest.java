@@ -21,6 +21,13 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 /**
  * Tests a voter whose directory is replaced by an older copy, as when a machine snapshot is
  * restored.
+ *
+ * <p>Each voter reports a counter that normally only increases. The other voters record this
+ * counter in the file "voters-ages". If a voter reports less than the recorded value, it was rolled
+ * back.
+ *
+ * <p>The marker file "was-set-back" means that a rollback was detected. The marker file
+ * "begins-anew" means that the voter has not finished resyncing.
  */
 @Execution(ExecutionMode.CONCURRENT)
 class RolledBackVoterTest {
@@ -60,7 +67,8 @@ class RolledBackVoterTest {
             voters.startVoter("a");
             assertThat(readEventTexts(voters.journal("c"), "vm|a")).containsExactly("e1", "e2");
 
-            // Voter b is readmitted, resyncs, and can then form a majority again.
+            // Once readmitted, "b" exits with a fatal error. It resyncs after its restart, and then
+            // counts toward the majority again.
             await().atMost(TestVoters.TIMEOUT).until(() -> !voters.fatalErrors.isEmpty());
             assertThat(voters.fatalErrors)
                     .singleElement()
@@ -113,8 +121,8 @@ class RolledBackVoterTest {
     }
 
     /**
-     * Waits until the observer has recorded at least the given age for the voter. The age is a
-     * counter used to detect rollbacks. A voter increments and reports it right after starting.
+     * Waits until the observer has recorded at least the given freshness counter for the voter. A
+     * voter increments and reports its counter right after starting.
      */
     private static void awaitRecordedCounter(TestVoters voters, String observer, String voter, long counter) {
         var countersFile = voters.directory(observer).resolve("voters-ages");

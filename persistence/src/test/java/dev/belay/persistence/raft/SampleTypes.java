@@ -27,6 +27,7 @@ public final class SampleTypes implements KryoTypes {
     /** Deliberately not registered with Kryo, so serializing it fails. */
     public record UnregisteredEvent(String text) implements Sample {}
 
+    /** Registers each event under an arbitrary ID and manifest. */
     @Override
     public void register(Registry registry) {
         registry.persisted(1001, "sample.Said/1", TextEvent.class);

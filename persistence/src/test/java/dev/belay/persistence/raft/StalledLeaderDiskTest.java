@@ -79,8 +79,8 @@ class StalledLeaderDiskTest {
     }
 
     /**
-     * Only the store is on the frozen disk. The Raft log is on a separate file system and keeps
-     * working.
+     * The store holds the applied log entries, and this test freezes its file system. The Raft log
+     * is on another file system and keeps working.
      */
     @Test
     void leaderRenewsLeasesWhileItsStoreIsStalled() throws Exception {
@@ -122,7 +122,11 @@ class StalledLeaderDiskTest {
         }
     }
 
-    /** Appends the next event, retrying while the outcome is unknown. */
+    /**
+     * Appends an event through the named voter and returns the new event count. The append is
+     * retried while its outcome is unknown. If a retry conflicts because the event already exists,
+     * an earlier attempt succeeded.
+     */
     private static long appendNextEvent(TestVoters voters, String name, long eventCount) {
         var command = appendCommand("vm|a", eventCount + 1, "x");
         var successReplies =

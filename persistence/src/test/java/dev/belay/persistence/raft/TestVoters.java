@@ -72,7 +72,6 @@ public final class TestVoters implements AutoCloseable {
         return new TestVoters(directory, loopbackAddresses(count), settingsCustomizer);
     }
 
-    /** Creates voters with the given addresses, without starting them. */
     static TestVoters createUnstartedAt(
             Path directory, Map<String, String> addresses, UnaryOperator<JournalSettings> settingsCustomizer) {
         return new TestVoters(directory, addresses, settingsCustomizer);
@@ -80,7 +79,7 @@ public final class TestVoters implements AutoCloseable {
 
     /**
      * Returns free ports below the kernel's ephemeral range. No port is returned twice, so a
-     * stopped voter can restart on its port.
+     * stopped voter's port is still free when the voter restarts.
      */
     static List<Integer> freePorts(int count) {
         var ports = new ArrayList<Integer>();

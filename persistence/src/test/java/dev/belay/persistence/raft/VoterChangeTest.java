@@ -154,8 +154,8 @@ class VoterChangeTest {
     }
 
     /**
-     * Ratis may wait for the dead voter forever. The leader then reports a fatal error, and the
-     * test restarts it.
+     * Ratis may wait for the dead voter forever. In that case the leader reports a fatal error, and
+     * the test restarts the leader.
      */
     @ParameterizedTest
     @ValueSource(ints = {0, 30, 100, 300})
@@ -208,7 +208,10 @@ class VoterChangeTest {
         }
     }
 
-    /** Under its old ID, the voter would be assumed to still have the entries that it has lost. */
+    /**
+     * If the voter rejoined under its old ID, the other voters would wrongly assume that its log is
+     * intact.
+     */
     @Test
     void wipedVoterCannotRejoinUnderOldId() throws IOException {
         try (var voters = createVoters("a", "b.2", "c.3")) {

@@ -23,8 +23,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a voter whose machine loses power without closing its TCP connections, and then reboots
- * with the same address. Needs root, because a network namespace simulates the machine.
+ * Tests a Raft voter whose machine loses power and then reboots with the same address. The power
+ * loss leaves the other voters with half-open TCP connections. The test needs root, because a
+ * network namespace simulates the machine.
  */
 @Tag("journal")
 class VoterPowerLossTest {
@@ -57,7 +58,10 @@ class VoterPowerLossTest {
 
     private volatile boolean isVoterUp;
 
-    /** The latest "status OFFSET LEADER" line printed by the {@link VoterProcess}. */
+    /**
+     * The latest "status OFFSET LEADER" line printed by the {@link VoterProcess}. The offset equals
+     * the number of events that the voter has.
+     */
     private volatile String lastStatusLine = "";
 
     private Optional<Process> voterProcess = Optional.empty();
@@ -138,9 +142,9 @@ class VoterPowerLossTest {
     }
 
     /**
-     * Creates a network that silently drops packets to the powered-off machine. A static neighbor
-     * entry and an extra port with a carrier keep the kernel from reporting the host as
-     * unreachable.
+     * Creates a network that silently drops packets to the powered-off machine. The bridge gets a
+     * static neighbor entry and an extra port that always has a carrier. Without these, the kernel
+     * would report the machine as unreachable.
      */
     private static void createBridge() throws Exception {
         run("ip link add " + BRIDGE + " type bridge");
@@ -167,7 +171,8 @@ class VoterPowerLossTest {
 
     /**
      * Deletes the link first, so that the kernel's FIN or RST for the killed process never arrives.
-     * The link is deleted explicitly, because lingering sockets can keep a deleted namespace alive.
+     * Deleting only the namespace would not suffice, because lingering sockets can keep the
+     * namespace and its link alive.
      */
     private void powerOff() throws Exception {
         run("ip link del " + VETH);

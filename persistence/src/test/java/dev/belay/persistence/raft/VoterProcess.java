@@ -134,7 +134,10 @@ final class VoterProcess {
                 .collect(Collectors.toMap(parts -> parts[0], parts -> parts[1]));
     }
 
-    /** Returns the input line that makes a leader take one step toward the given voters. */
+    /**
+     * Returns the input line that makes a leader move the Raft membership one step toward the given
+     * voters.
+     */
     static String changeVotersLine(Map<String, String> voters) {
         return voters.entrySet().stream()
                 .map(voter -> voter.getKey() + "=" + voter.getValue())

@@ -24,8 +24,11 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests a Raft voter that restarts under its old name with an empty data directory. If it has taken
- * part before ({@code TAKEN}), it must not vote until an operator readmits it.
+ * Tests a Raft voter that restarts under its old name with an empty data directory. If the voter
+ * has taken part in Raft before, it must not vote until an operator readmits it.
+ *
+ * <p>A voter that starts empty has the marker file "begins-anew" until it has rejoined. The marker
+ * "was-not-counted" records that a voter was removed from the Raft group.
  */
 @Tag("journal")
 class WipedVoterTest {
@@ -56,8 +59,8 @@ class WipedVoterTest {
     }
 
     /**
-     * Only "a" and "b" store the event. Without {@code EmptyVoterCheck}, "b" could vote for "c"
-     * after being wiped, and the event would be lost.
+     * Only "a" and "b" store the event, and then "b" is wiped. Without {@code EmptyVoterCheck}, "b"
+     * could help to elect "c", which lacks the event. The event would then be lost.
      */
     @Test
     void wipedVoterCannotElectLeaderThatLacksCommittedEntry() throws IOException {
@@ -80,8 +83,8 @@ class WipedVoterTest {
     }
 
     /**
-     * Simulates a power cut, after which the other voters must rebuild their stores from their
-     * logs.
+     * Simulates a power cut, after which the other voters must rebuild their event stores from
+     * their Raft logs.
      */
     @Test
     void detectsWipedVoterWhilePeersRebuildTheirStores() throws IOException {
@@ -203,8 +206,9 @@ class WipedVoterTest {
     }
 
     /**
-     * On its first restart, the voter starts an election before asking to be added back, as can
-     * happen on a busy machine.
+     * Readmission first removes the voter from the Raft group. The voter must then ask to be added
+     * back. In this test, the voter starts an election before sending that request, as can happen
+     * on a busy machine.
      */
     @Test
     void readmittedVoterWithIntactDataRejoins() throws IOException {
@@ -223,7 +227,7 @@ class WipedVoterTest {
             assertThat(voters.directory("b").resolve("was-not-counted")).exists();
             var restartedVoter = voters.startVoter("b");
 
-            // Poll quickly to stop c as early as possible, which is once b is a full member.
+            // Poll quickly, so that c is stopped as soon as b is a full member.
             await().pollInterval(Duration.ofMillis(1))
                     .atMost(TestVoters.TIMEOUT)
                     .until(() -> voters.journal("a").voterIds().contains("b"));

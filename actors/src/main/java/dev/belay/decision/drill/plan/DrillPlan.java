@@ -16,10 +16,9 @@ import java.util.Optional;
 /**
  * The schedule and latest results of automatic failover drills. A drill temporarily isolates one
  * server. Every server is tested once a month, with at most one drill per day.
- *
  * @param schedule empty if automatic drills are disabled
  * @param scheduleSetAt when the schedule was set. If that day's start time had already passed, the
- *     first drill waits for the next day.
+ * first drill waits for the next day.
  * @param lastDrills the latest drill of each server, including manual drills
  */
 public record DrillPlan(
@@ -135,12 +134,15 @@ public record DrillPlan(
                 .filter(windowStart ->
                         lastDrills.stream()
                                 .map(LastDrill::at)
-                                // A timestamp in the future comes from a wrong clock.
+                                // Ignore timestamps in the future, which come from a wrong clock.
                                 .filter(at -> !at.isAfter(now))
                                 .noneMatch(at -> !at.isBefore(windowStart.toInstant())));
     }
 
-    /** A refused drill stays due, and is retried after the other servers that are due. */
+    /**
+     * Returns whether the server has had no drill for a month. A refused drill does not count, so
+     * the server stays due. It is retried after the other due servers.
+     */
     private boolean isDue(ServerName server, ZonedDateTime windowStart) {
         return lastDrillOf(server)
                 .filter(drill ->

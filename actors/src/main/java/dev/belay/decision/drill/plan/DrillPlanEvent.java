@@ -8,7 +8,10 @@ import dev.belay.model.WireName;
 import java.time.Instant;
 import java.util.Optional;
 
-/** A change to the {@link DrillPlan}. These events are stored permanently. */
+/**
+ * A change to the {@link DrillPlan}, which holds the schedule and results of drills. A drill tests
+ * failover by failing a server on purpose. These events are stored permanently.
+ */
 public sealed interface DrillPlanEvent extends JournalEvent {
     /**
      * The drill schedule was changed.
@@ -18,7 +21,7 @@ public sealed interface DrillPlanEvent extends JournalEvent {
     record DrillsPlanned(Instant at, @WireName("monthly") Optional<Schedule> schedule)
             implements DrillPlanEvent {}
 
-    /** A node started the scheduled drill of this server. */
+    /** A node started the scheduled drill for {@code server}. */
     record DrillBegan(Instant at, ServerName server) implements DrillPlanEvent {}
 
     /** A scheduled or manual drill finished, or was refused. */

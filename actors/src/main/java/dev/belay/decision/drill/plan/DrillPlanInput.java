@@ -7,7 +7,10 @@ import dev.belay.model.WireName;
 import java.util.List;
 import java.util.Optional;
 
-/** A request to schedule or start a failover drill, or to record its result. */
+/**
+ * A request to schedule or start a drill, or to record its result. A drill tests failover by
+ * temporarily isolating one server.
+ */
 public sealed interface DrillPlanInput {
     /** Sets the drill schedule, or disables automatic drills if {@code schedule} is empty. */
     record PlanDrills(@WireName("monthly") Optional<Schedule> schedule)

@@ -16,8 +16,8 @@ import java.time.Instant;
 import java.util.stream.Stream;
 
 /**
- * The pure state machine for scheduled failover drills. A drill's start is stored before the drill
- * runs. No other node can then start a second drill, even if the first node fails.
+ * The pure state machine for scheduled failover drills. A drill is recorded in the journal before
+ * it starts. That record prevents a second start, even if the node that runs the drill fails.
  */
 public final class DrillPlanStateMachine {
     private DrillPlanStateMachine() {}
@@ -48,8 +48,9 @@ public final class DrillPlanStateMachine {
         return switch (event) {
             case DrillsPlanned(var at, var schedule) ->
                     new DrillPlan(schedule, at, state.lastDrills());
-            // If the previous drill needs attention, use OTHERWISE (not as forecast) to keep the
-            // server flagged until this drill succeeds.
+            // If the previous drill needs attention, keep the server flagged until the new drill
+            // succeeds. To do so, give the new drill the initial verdict OTHERWISE (did not go as
+            // forecast).
             case DrillBegan(var at, var server) ->
                     withLastDrill(
                             state,

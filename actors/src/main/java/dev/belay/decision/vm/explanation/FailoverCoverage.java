@@ -34,8 +34,8 @@ final class FailoverCoverage {
     }
 
     /**
-     * Returns why the replica's recorded status may be stale. The text describes its server, as in
-     * "has since restarted".
+     * Returns why the replica's recorded status may be stale, as a phrase to follow the server's
+     * name.
      */
     static Optional<String> staleReason(ReplicaId replicaId, ClusterView view) {
         var server = view.server(replicaId.server());
@@ -116,7 +116,6 @@ final class FailoverCoverage {
         return names.isEmpty() ? last : String.join(", ", names) + " and " + last;
     }
 
-    /** Returns a warning if an operator has disarmed (suspended) automatic failover. */
     static String failoverDisabledWarning(ClusterView view) {
         return view.disarmPeriod()
                 .map(disarmPeriod -> " Not protected, because " + disarmPeriod.describe() + ".")
@@ -127,7 +126,7 @@ final class FailoverCoverage {
         return !view.quorum().canLose(replicaId.server());
     }
 
-    /** Returns a warning if losing any of these replicas' servers would break the quorum. */
+    /** Returns a warning if any of these replicas is on a server that the quorum depends on. */
     static String quorumWarning(ClusterView view, ReplicaId... replicas) {
         return Stream.of(replicas)
                 .flatMap(replicaId -> view.quorum().quorumLossWarning(replicaId.server()).stream())

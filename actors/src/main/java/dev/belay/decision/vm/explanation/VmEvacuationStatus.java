@@ -303,6 +303,10 @@ public record VmEvacuationStatus(
                         : "its other server, %s, is not responding".formatted(peerServer));
     }
 
+    /**
+     * Returns the status of a running VM. A "disk lender" is a mirror whose disks the VM uses
+     * instead of its local disks.
+     */
     private static VmEvacuationStatus whileRunning(
             Running state, Maintenance maintenance, ClusterView view) {
         var spec = state.spec();
@@ -368,8 +372,8 @@ public record VmEvacuationStatus(
 
     private static boolean mayFindSecondServer(Running state, ClusterView view) {
         var refusals = state.vm().pairingAttempts().refusals();
-        // A retry can help if a server itself refused. If the servers were ruled out based on the
-        // cluster view, a retry gives the same result.
+        // A retry can help if a server refused or a sync failed. If the servers were ruled out
+        // based on the cluster view, a retry gives the same result.
         boolean canRetrySucceed =
                 refusals.isEmpty()
                         || isOldReplicaTerminating(state, view)
@@ -379,8 +383,8 @@ public record VmEvacuationStatus(
     }
 
     /**
-     * Returns whether an earlier process of the VM is still terminating. Its server is then
-     * unavailable to the VM, but only briefly.
+     * Returns whether an earlier replica of the VM is still terminating on an available server.
+     * That server can host the VM again shortly.
      */
     private static boolean isOldReplicaTerminating(Running state, ClusterView view) {
         return state.vm().terminatingReplicas().stream()

@@ -38,8 +38,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Builds the user-facing description of a VM's state, including its cause and what the operator can
- * do.
+ * Builds the user-facing description of a VM's state. The description includes the cause of the
+ * state and what the operator can do.
  */
 public final class VmExplanation {
     private VmExplanation() {}
@@ -56,7 +56,10 @@ public final class VmExplanation {
         DEGRADED
     }
 
-    /** Returns the state's name as the API and the CLI show it. */
+    /**
+     * Returns the state's name for the API and the CLI. Both show the state {@code Syncing} as
+     * "Raising".
+     */
     public static String stateName(VmState state) {
         return switch (state) {
             case Absent _ -> "Absent";
@@ -203,7 +206,10 @@ public final class VmExplanation {
                 : "The VM stays there, because no healthier server can accept a live migration.";
     }
 
-    /** Returns text to append to the server's name, such as ", which is being evacuated". */
+    /**
+     * Returns the reason for a migration as a clause that follows the source server's name, such as
+     * ", which is being evacuated".
+     */
     private static String migrationReasonSuffix(Present state, ReplicaId replicaId, ClusterView view) {
         if (state.vm().shouldMigrateFrom(replicaId.server())) {
             return ", with a migration requested to server "

@@ -23,7 +23,7 @@ import java.util.Optional;
 
 /**
  * Keeps a guest running after its local disks fail. The guest borrows the disks of its mirror (the
- * lender) over the network, and then migrates to the lender's server.
+ * disk lender) over the network, and then migrates to the lender's server.
  *
  * <pre>
  *  Running, mirrored   --DiskFailed-------------> Running, borrowing
@@ -36,14 +36,15 @@ import java.util.Optional;
  * <p>Invariants: a failed write is acknowledged only after the journal has marked the disks that
  * missed it as outdated (safety.md 2), and the lender's copy is never marked outdated. Once a guest
  * has been sent, it never resumes on the source (safety.md 24).
+ *
  */
 final class BorrowedDisks {
     private BorrowedDisks() {}
 
     /**
      * Starts a preemptive migration if the VM uses an unhealthy component and the mirror's server
-     * is healthier. The local disks still work, so the VM keeps using them until the mirror's
-     * server has reserved memory.
+     * is healthier. The VM keeps using its local disks, which still work, until the mirror's server
+     * has reserved memory.
      */
     static Optional<Decision<VmEvent, VmAction>> tryLeaveUnhealthyServer(
             VmDecisionBuilder builder, Running state, ReplicaId mirror, boolean isRetry) {
@@ -76,6 +77,10 @@ final class BorrowedDisks {
                 mirror, PairEligibility.secondServerMemoryMiB(vm.spec(), PairPurpose.MIGRATION));
     }
 
+    /**
+     * Handles an input while a preemptive migration waits for the mirror's server to reserve
+     * memory.
+     */
     static Decision<VmEvent, VmAction> whenPairing(
             Pairing state, ReplicaId mirror, VmDecisionContext context, VmInput input) {
         var builder = new VmDecisionBuilder(context, state);
@@ -136,7 +141,7 @@ final class BorrowedDisks {
                 || !ServerEligibility.isIncarnationLive(context.view(), mirror)) {
             return Optional.empty();
         }
-        // Ignoring the report is safe, because the server repeats it.
+        // Ignoring the disk failure for now is safe, because the server reports it again.
         if (!ServerEligibility.isEligibleToRun(context.view(), primary)
                 || !ServerEligibility.isEligibleToRun(context.view(), mirror)) {
             return Optional.of(VmDecisionBuilder.ignored("one of the two servers may be down"));
@@ -168,7 +173,8 @@ final class BorrowedDisks {
                                             diskLender,
                                             reason)
                                     .build());
-            // The migration was aborted after the guest was sent, so neither side can resume it.
+            // The migration was aborted, so the guest cannot resume on the target. It must not
+            // resume on the source either, because its state has already been sent.
             case VmInput.GuestSent(var primary, var target)
                     when primary.equals(state.replicaId()) && target.equals(diskLender) ->
                     Optional.of(
@@ -217,8 +223,8 @@ final class BorrowedDisks {
     }
 
     /**
-     * Describes why the VM is leaving its server. The cause need not be a disk, because a failed
-     * uplink also leads to borrowing.
+     * Describes why the VM is leaving its server. A VM borrows disks not only after a disk failure,
+     * but also to migrate away from a failed uplink.
      */
     private static String departureReason(VmDecisionBuilder builder, ReplicaId replicaId) {
         return builder.view()
@@ -277,7 +283,8 @@ final class BorrowedDisks {
                             && VmPairing.shouldRecordProgress(state, stage, percent) ->
                     builder.addEvent(new VmEvent.SyncProgressed(context.at(), diskLender, stage, percent))
                             .build();
-            // The lender's server may recover shortly, and the primary repeats this report.
+            // Ignore the report for now: the lender's server may recover shortly, and the primary
+            // will repeat the report.
             case VmInput.GuestSent _
                     when ServerEligibility.isIncarnationLive(context.view(), diskLender)
                             && !ServerEligibility.canContinueWithoutPeer(context.view(), diskLender) ->
@@ -285,7 +292,8 @@ final class BorrowedDisks {
             case VmInput.GuestSent(var primary, var target)
                     when primary.equals(state.primary()) && target.equals(diskLender) ->
                     onGuestSent(builder, state, diskLender).build();
-            // The primary has not yet received the command to borrow the disks.
+            // This report shows that the primary has not yet received the command to borrow the
+            // disks, so send the command again.
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when primary.equals(state.primary()) && secondary.equals(diskLender) ->
                     VmDecisionBuilder.actionOnly(new VmAction.BorrowDisks(primary, diskLender));
@@ -304,6 +312,7 @@ final class BorrowedDisks {
         };
     }
 
+    /** Lets the migrated guest continue alone ("solo") on the lender's server. */
     private static VmDecisionBuilder onGuestSent(
             VmDecisionBuilder builder, Syncing state, ReplicaId diskLender) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), diskLender)) {

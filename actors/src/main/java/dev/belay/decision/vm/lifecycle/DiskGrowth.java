@@ -17,8 +17,8 @@ import java.util.stream.IntStream;
 
 /**
  * Grows mirrored disks while the VM runs. The new size is stored first, so that any later start
- * applies it. The VM then drops the disk copy on its second server, grows its local disks and syncs
- * a new copy (safety.md 30).
+ * applies it. Belay then drops the disk copy on the VM's second server, grows the local disks and
+ * syncs a new copy (safety.md 30).
  */
 public final class DiskGrowth {
     private DiskGrowth() {}
@@ -27,7 +27,11 @@ public final class DiskGrowth {
         return !current.disks().equals(requested.disks()) && isUnchangedOrGrown(current, requested);
     }
 
-    /** Returns why the disks cannot grow now. Growing them requires dropping the second copy. */
+    /**
+     * Returns why the disks cannot grow now. Growing drops the second server's copy, so the request
+     * is refused if that copy is needed or cannot be recreated. The copy is needed if local storage
+     * is failing, or if the VM is running on that copy (the "disk lender").
+     */
     static Optional<String> rejectionReason(VmState.Present state, ClusterView view) {
         if (state instanceof VmState.Syncing) {
             return Optional.of("it is syncing or migrating");

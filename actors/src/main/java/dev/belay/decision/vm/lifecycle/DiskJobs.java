@@ -11,9 +11,10 @@ import dev.belay.decision.vm.state.VmState;
 import java.util.List;
 
 /**
- * Tracks running disk jobs, such as backups, because planned changes must wait for them (see {@link
- * DiskJobConflicts}). A job is recorded only after it has begun, and its server is polled until the
- * job ends. A crashed job therefore cannot block a VM permanently.
+ * Tracks running disk jobs, such as backups, because planned changes to a VM must wait for them
+ * (see {@link DiskJobConflicts}). A job is recorded only after it has begun. Its server is then
+ * polled until the job has ended or crashed, so that a crashed job does not block the VM
+ * permanently.
  */
 final class DiskJobs {
     private DiskJobs() {}
@@ -46,8 +47,8 @@ final class DiskJobs {
     }
 
     /**
-     * Returns whether a stop request was accepted but has not been carried out yet. The {@code
-     * Lockstep} state is excluded, because {@link VmSolo} carries out deferred stops in that state.
+     * Returns whether a stop request was accepted but has not been carried out yet. Always returns
+     * false for a VM in lockstep, because {@link VmSolo} handles that VM's deferred stop.
      */
     static boolean isStopDeferred(VmState.Present state) {
         return !state.vm().shouldRun()

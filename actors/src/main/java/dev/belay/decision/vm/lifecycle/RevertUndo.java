@@ -11,8 +11,9 @@ import dev.belay.decision.vm.state.VmState;
 import java.util.Optional;
 
 /**
- * Restores the disks that a stopped VM had before it was reverted to a backup or snapshot
- * (safety.md 29).
+ * Restores the disks that a stopped VM had before it was reverted to a backup or snapshot. The undo
+ * is recorded as another revert, followed by a {@code DisksInherited} event that reattaches the
+ * earlier disks (safety.md 29).
  */
 final class RevertUndo {
     private RevertUndo() {}

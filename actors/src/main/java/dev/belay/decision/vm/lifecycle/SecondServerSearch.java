@@ -23,10 +23,7 @@ import java.util.Optional;
 final class SecondServerSearch {
     private SecondServerSearch() {}
 
-    /**
-     * Starts a search if the VM needs a second server. If earlier attempts failed, the search is
-     * scheduled with a delay.
-     */
+    /** Searches at once, or after a delay if earlier attempts failed. */
     static VmDecisionBuilder searchIfNeeded(VmDecisionBuilder builder) {
         if (!(builder.state() instanceof Running running)
                 || !shouldSearch(builder, running.replicaId())) {
@@ -91,8 +88,9 @@ final class SecondServerSearch {
                 vm.needsLockstep()
                         && vm.assumingLevel(ProtectionLevel.RESTART).needsMirror()
                         && !PairEligibility.hasCandidate(vm, PairPurpose.LOCKSTEP, replicaId, view)
-                        // Do not fall back to a server that has not reported its QEMU version yet.
-                        // It has just joined and may still qualify for lockstep.
+                        // Fall back to a mirror only on a server that has reported its QEMU
+                        // version. A server without such a report has just joined, and may still
+                        // qualify for lockstep.
                         && PairEligibility.candidates(
                                         vm, PairPurpose.MIRROR, view, replicaId, priorRefusals)
                                 .anyMatch(server -> server.qemu().isPresent());
@@ -124,6 +122,10 @@ final class SecondServerSearch {
         return priorRefusals.isEmpty() ? builder : builder.addAction(retryAction(builder.vm()));
     }
 
+    /**
+     * Records why no server qualifies. Adds no event if the VM is in the state {@code Running} and
+     * the reasons are unchanged.
+     */
     static void recordRefusals(
             VmDecisionBuilder builder,
             PairPurpose purpose,

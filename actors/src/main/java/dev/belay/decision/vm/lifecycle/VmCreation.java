@@ -19,7 +19,11 @@ import dev.belay.model.spec.VmSpec;
 import java.util.List;
 import java.util.Optional;
 
-/** Handles requests to create a VM, either with new disks or with the disks of an earlier VM. */
+/**
+ * Handles requests to create a VM, either with new disks or with the orphaned disks that a deleted
+ * VM left behind. If several deleted VMs had the same name, the request selects one of them by its
+ * last epoch (instance number).
+ */
 final class VmCreation {
     private VmCreation() {}
 

@@ -69,7 +69,7 @@ final class VmDecisionBuilder {
         return this;
     }
 
-    /** Adds a step to the failover report, if a failover is in progress. */
+    /** Adds an untimed step to the failover report, if a failover is in progress. */
     VmDecisionBuilder addReportStep(String description) {
         return addReportSteps(List.of(new Step(context.at(), context.node(), description, -1)));
     }

@@ -18,7 +18,10 @@ import java.util.Optional;
 final class VmGuestEvents {
     private VmGuestEvents() {}
 
-    /** Treats a shutdown from inside the guest as a stop request, if the VM's spec says so. */
+    /**
+     * Treats a shutdown from inside the guest as a stop request if the VM's power-off policy is
+     * {@code STOP}.
+     */
     static VmDecisionBuilder applyPowerOffPolicy(VmDecisionBuilder builder, ReplicaId replicaId) {
         return builder.vm().shouldRun()
                         && builder.vm().spec().shutdown().onPowerOff() == OnPowerOff.STOP
@@ -26,7 +29,7 @@ final class VmGuestEvents {
                 : builder;
     }
 
-    /** Terminates a QEMU process that is still running after its guest powered off. */
+    /** Terminates a QEMU process that did not exit when its guest powered off. */
     static VmDecisionBuilder terminateAfterPowerOff(VmDecisionBuilder builder, ReplicaId replicaId) {
         return applyPowerOffPolicy(builder, replicaId)
                 .addEvent(
@@ -58,7 +61,7 @@ final class VmGuestEvents {
                 .build();
     }
 
-    /** Polls the guest's health for as long as it has a problem. */
+    /** Returns an action that polls the guest's health, if the guest has a problem. */
     static List<VmAction> pendingActions(Present state) {
         return state.vm().problem().isPresent()
                         && !ReplicaIds.isDownOrFailingOver(state)

@@ -20,17 +20,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * Checks the requirements of each {@link ProtectionLevel}, and handles level changes. Level SYSTEM
- * runs the VM on two servers in lockstep.
- */
+/** Checks the requirements of each {@link ProtectionLevel}, and handles level changes. */
 public final class VmLevels {
     /** The highest number of CPUs, disks or NICs that lockstep has been tested with. */
     private static final int MAX_TESTED_DEVICES = 2;
 
     private VmLevels() {}
 
-    /** Returns why no server could ever run this spec at its level. */
+    /** Returns why the VM cannot run at the level that its spec requests, or empty if it can. */
     public static Optional<String> unsupportedReason(VmSpec spec) {
         return checkRequirements(spec, spec.level()).map(Rejected::message);
     }
@@ -101,8 +98,9 @@ public final class VmLevels {
     }
 
     /**
-     * Returns a warning if the VM has only IPv6 addresses, because lockstep drops IPv6 traffic by
-     * default (safety.md 23).
+     * Returns a warning if a lockstep VM has only IPv6 addresses, because lockstep normally drops
+     * IPv6 packets. There is no warning if a NIC is set to {@link Ipv6#HELD}. That setting holds
+     * IPv6 packets until the next checkpoint instead (safety.md 23).
      */
     public static Optional<String> ipv6OnlyWarning(VmSpec spec) {
         if (spec.level() != ProtectionLevel.SYSTEM

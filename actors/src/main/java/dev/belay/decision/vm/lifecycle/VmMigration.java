@@ -23,9 +23,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Handles a user's request to migrate a VM to a specific server. Once the request is stored, the VM
- * leaves its server as in an evacuation (see {@link EvacuationPolicy}), except that only the
- * requested server is eligible as the target.
+ * Handles a user's request to migrate a VM to a specific server. Once the request is stored, the
+ * migration proceeds as if the VM's server were being evacuated (see {@link EvacuationPolicy}),
+ * except that only the requested server is eligible as the target.
  */
 final class VmMigration {
     private VmMigration() {}
@@ -86,6 +86,7 @@ final class VmMigration {
                 .findFirst();
     }
 
+    /** Stores the migration target. An empty target cancels a pending migration. */
     private static Decision<VmEvent, VmAction> recordRequest(
             Present state, VmDecisionContext context, Optional<ServerName> to) {
         return new VmDecisionBuilder(context, state)
@@ -98,9 +99,9 @@ final class VmMigration {
     }
 
     /**
-     * Returns whether the migration has failed too often or its target is no longer eligible. Such
-     * a request must be canceled, because it prevents any other server from becoming the VM's
-     * secondary or migration target.
+     * Returns whether the migration has failed too often or its target is no longer eligible. The
+     * request must then be canceled, because a pending request keeps every other server from
+     * becoming the VM's secondary or migration target.
      */
     static boolean shouldCancel(Running state, VmDecisionContext context) {
         return state.vm()

@@ -19,8 +19,9 @@ import java.util.Optional;
 
 /**
  * Handles a VM that runs on one server while a mirror on another server keeps a synchronous copy of
- * its disks. {@link VmPairing} sets up the mirror, and {@link BorrowedDisks} takes over when the
- * local disks fail. Mirroring ends in one of these ways:
+ * its disks. {@link VmPairing} sets up the mirror. If the local disks fail, the VM runs on the disks
+ * of the mirror, which becomes its disk lender (see {@link BorrowedDisks}). Going solo means
+ * continuing without the mirror. Mirroring ends in one of these ways:
  *
  * <pre>
  *  Cause                                 Event               Up-to-date copy  Next state
@@ -36,6 +37,7 @@ import java.util.Optional;
  * <p>Invariant: if a copy misses a write, the journal marks that copy as outdated before the write
  * is acknowledged (safety.md 2). Only the server that runs the guest is trusted to report a missed
  * write (safety.md 7).
+ *
  */
 final class VmMirror {
     private VmMirror() {}
@@ -82,8 +84,9 @@ final class VmMirror {
         return switch (input) {
             case VmInput.PeerLost(var reporter, var peer, var reason)
                     when reporter.equals(state.replicaId()) && peer.equals(mirror) ->
-                    // The journal would reject SoloGranted for a lost server. The loss arrives
-                    // separately, as ServerLost.
+                    // Ignore the report if the primary's own server is lost. The journal would
+                    // reject a SoloGranted event for that server, and a separate ServerLost input
+                    // triggers the failover.
                     Optional.of(
                             ServerEligibility.isEligibleToRun(context.view(), reporter)
                                     ? dropMirror(builder, state.replicaId(), reason).build()
@@ -100,8 +103,8 @@ final class VmMirror {
                             state.replicaId(),
                             mirror,
                             "disk %s failed: %s".formatted(disk, reason));
-            // A stall never causes a restart, because the guest can continue when its disk responds
-            // again.
+            // A disk stall never causes a restart, because the guest can continue when its disk
+            // responds again.
             case VmInput.DiskStalled(var replicaId, var reason)
                     when replicaId.equals(state.replicaId()) ->
                     Optional.of(
@@ -122,8 +125,8 @@ final class VmMirror {
             case VmInput.Stabilized(var epoch)
                     when epoch.equals(mirror.epoch())
                             && state.vm().pairingAttempts().failures() > 0 ->
-                    // A stable mirror must not reset the count of failed attempts to leave this
-                    // server.
+                    // Do not reset the failure count while the VM is supposed to leave its server.
+                    // The count also includes the failed attempts to migrate the VM away.
                     Optional.of(
                             EvacuationPolicy.shouldLeaveServer(
                                             state.vm(), state.replicaId().server(), context.view())
@@ -160,13 +163,16 @@ final class VmMirror {
     }
 
     /**
-     * Drops the mirror, unless the primary's server is unreachable. If that server then fails, the
-     * VM needs the mirror, which has every acknowledged write. Doing nothing is safe, because the
-     * reason for dropping the mirror will be reported or detected again.
+     * Drops the mirror, unless the primary's server is unreachable. If that server has failed, the
+     * VM needs the mirror, which has every acknowledged write.
+     *
+     * <p>Keeping the mirror is safe, because the reason for dropping it will be reported or
+     * detected again.
      */
     static VmDecisionBuilder dropMirrorIfSafe(
             VmDecisionBuilder builder, Running state, String reason) {
-        // The only up-to-date copy must never be marked outdated.
+        // A VM that has borrowed the mirror's disks must keep the mirror, because it is the only
+        // up-to-date copy.
         return ServerEligibility.canContinueWithoutPeer(builder.view(), state.replicaId())
                         && state.vm().diskLender().isEmpty()
                 ? dropMirror(builder, state.replicaId(), reason)
@@ -174,8 +180,8 @@ final class VmMirror {
     }
 
     /**
-     * Drops the mirror of a VM that needs lockstep, but only once a server is eligible as its
-     * secondary.
+     * Drops the mirror so that the VM can enter lockstep. The mirror is kept until a server is
+     * eligible to run the VM's secondary.
      */
     static VmDecisionBuilder replaceWithLockstep(VmDecisionBuilder builder, Running state) {
         if (PairEligibility.hasCandidate(

@@ -22,7 +22,8 @@ import java.util.List;
 
 /**
  * Pairs a running VM (the primary) with a second server. The replica on that server is called the
- * secondary here, whether it serves as a lockstep peer, a disk mirror or a migration target.
+ * secondary here, whether it serves as a lockstep peer, a disk mirror or a migration target. To go
+ * solo means to leave the pair and run the guest alone.
  *
  * <pre>
  *  Running --eligible server found--> Pairing
@@ -38,20 +39,26 @@ import java.util.List;
  * Completion is recorded only after both servers confirm it. The secondary is asked only after the
  * primary has reported completion, so the secondary's reply implies both confirmations (safety.md
  * 22).
+ *
  */
 final class VmPairing {
     private static final int MIN_PROGRESS_STEP_PERCENT = 10;
 
     /**
-     * How long to wait for the secondary to confirm the sync. The timeout is short because its
-     * server checks many times per second, and the primary is already in lockstep during the wait.
+     * How long to wait for the secondary to confirm the sync. Meanwhile, the primary already runs
+     * in lockstep. A short timeout suffices, because the secondary's server checks the sync many
+     * times per second.
      */
     private static final Duration CONFIRMATION_TIMEOUT = Duration.ofSeconds(10);
 
     private VmPairing() {}
 
-    // --- Reserving a second server ---
+    // --- Reserving memory on a second server ---
 
+    /**
+     * Handles an input while the reservation is pending. {@link BorrowedDisks} handles a VM that is
+     * about to switch to its mirror's disks and migrate to the mirror's server.
+     */
     static Decision<VmEvent, VmAction> whenPairing(
             Pairing state, VmDecisionContext context, VmInput input) {
         return state.vm()
@@ -94,8 +101,8 @@ final class VmPairing {
     }
 
     static VmAction prepareSecondaryAction(Syncing state) {
-        // A replica at level SYSTEM sends only network output that lockstep has compared. Mirrors
-        // and migration targets therefore use level RESTART.
+        // Mirrors and migration targets use level RESTART. At level SYSTEM, the packet filter would
+        // drop the kinds of traffic that lockstep cannot compare (safety.md 23).
         var level =
                 state.purpose() == PairPurpose.LOCKSTEP
                         ? ProtectionLevel.SYSTEM
@@ -142,6 +149,10 @@ final class VmPairing {
 
     // --- Syncing ---
 
+    /**
+     * Handles an input during a sync. Delegates to {@link BorrowedDisks} if the VM is running on
+     * its mirror's disks.
+     */
     static Decision<VmEvent, VmAction> whenSyncing(
             Syncing state, VmDecisionContext context, VmInput input) {
         return state.vm()
@@ -173,8 +184,9 @@ final class VmPairing {
                                     new VmAction.ScheduleSyncTimeout(
                                             CONFIRMATION_TIMEOUT, secondary.epoch()))
                             .build();
-            // The journal would refuse to record the completed sync for a lost server. The loss
-            // arrives separately, as ServerLost.
+            // Ignore the confirmation unless both servers are eligible to run VMs, because the
+            // journal would refuse to record the completed sync. A lost server is handled later,
+            // when the ServerLost input arrives.
             case VmInput.SyncConfirmed(var primary, var secondary)
                     when isCurrentPair(state, primary, secondary)
                             && !(ServerEligibility.isEligibleToRun(context.view(), primary)
@@ -192,8 +204,9 @@ final class VmPairing {
                                             .formatted(CONFIRMATION_TIMEOUT.toSeconds()),
                                     false)
                             .build();
-            // A reservation can be refused even now, because the earlier reservation may have been
-            // smaller: a mirror needs no memory, but a lockstep secondary does.
+            // A refusal can arrive even during the sync. The server may have accepted a reservation
+            // for a mirror, which needs no memory, and now refuse the memory for a lockstep
+            // secondary.
             case VmInput.ReservationRefused(var server, var epoch, var reason)
                     when server.equals(state.secondary().server())
                             && epoch.equals(state.secondary().epoch()) ->
@@ -258,8 +271,9 @@ final class VmPairing {
     }
 
     /**
-     * Returns whether the sync no longer suits the VM, for example because a fallback mirror can
-     * now be replaced by lockstep, or the source of a migration is back in service.
+     * Returns whether the sync no longer suits the VM. For example, lockstep has become possible
+     * for a VM that had fallen back to a mirror, or the source server of a migration is back in
+     * service.
      */
     private static boolean isSyncObsolete(Syncing state, ClusterView view) {
         var vm = state.vm();
@@ -280,9 +294,9 @@ final class VmPairing {
     }
 
     /**
-     * Returns whether the progress is worth a journal entry. The end of a stage is skipped, because
-     * the next stage begins immediately. Progress within the {@code LOCKSTEP} stage is skipped,
-     * because the guest is paused and its clients are waiting.
+     * Returns whether the progress is worth a journal entry. The end of a stage is not recorded,
+     * because the next stage begins immediately. Progress within the {@code LOCKSTEP} stage is not
+     * recorded either. That stage pauses the guest, so extra work must be avoided.
      */
     static boolean shouldRecordProgress(Syncing state, SyncStage stage, int percent) {
         return (stage.compareTo(state.stage()) > 0 && stage.purpose() == state.purpose())
@@ -311,9 +325,9 @@ final class VmPairing {
     }
 
     /**
-     * Decides which side resumes, now that the target has the complete VM and the guest is paused
-     * on both servers. Neither side resumes until the journal has stored this decision (safety.md
-     * 24).
+     * Decides whether the source or the target resumes the guest. When this method is called, the
+     * target has the complete VM, and the guest is paused on both servers. Neither server resumes
+     * the guest until the journal has stored this decision (safety.md 24).
      */
     private static VmDecisionBuilder completeMigration(VmDecisionBuilder builder, Syncing state) {
         if (!ServerEligibility.canContinueWithoutPeer(builder.view(), state.secondary())) {
@@ -325,9 +339,9 @@ final class VmPairing {
     }
 
     /**
-     * Returns the status checks that also notify both replicas that lockstep is committed. From
-     * then on, a replica can outlast its server's lease for as long as its peer reports that
-     * lockstep is intact.
+     * Returns a status check for each replica. The checks also notify the replicas that lockstep is
+     * committed. From then on, a replica may keep running after its server's lease expires, for as
+     * long as its peer reports that lockstep is intact.
      */
     static List<VmAction> lockstepChecks(ReplicaId primary, ReplicaId secondary) {
         return List.of(
@@ -337,9 +351,7 @@ final class VmPairing {
 
     /**
      * Aborts the sync and terminates the secondary.
-     *
-     * @param skipGoSolo true to omit the {@code GoSolo} command, because the primary is already
-     *     standalone or is also being terminated
+     * @param skipGoSolo true if the primary has already left the pair or is also being terminated
      */
     static VmDecisionBuilder abortSync(
             VmDecisionBuilder builder, Syncing state, String reason, boolean skipGoSolo) {

@@ -31,8 +31,10 @@ import java.util.stream.Stream;
 
 /**
  * Derives a VM's outstanding actions from its state. The VM's entity (its event-sourced actor)
- * resends them periodically and after its own restart. A {@link ReplicaId} identifies a replica,
- * which is the VM's process on one server.
+ * resends these actions periodically and after its own restart.
+ *
+ * <p>A {@link ReplicaId} identifies a replica, which is the VM's process on one server. When a pair
+ * of replicas splits, the winner continues without the loser ("goes solo").
  */
 public final class VmPendingActions {
     private VmPendingActions() {}
@@ -57,10 +59,10 @@ public final class VmPendingActions {
     }
 
     /**
-     * Returns the pending actions without stale reservations. A reservation is stale if its server
-     * has rebooted or rejoined since the replica was placed there. It would be released and
-     * requested again in a loop until fencing is confirmed.
-     *
+     * Returns the pending actions, except for stale memory reservations. A reservation is stale if
+     * its server has a newer incarnation (generation number) than the replica, for example after a
+     * reboot. Resending a stale reservation would start a loop: the memory would be released and
+     * requested again until fencing is confirmed.
      * @param view evaluated only if there are pending actions
      */
     public static List<VmAction> pendingActions(VmState state, Supplier<ClusterView> view) {
@@ -143,8 +145,9 @@ public final class VmPendingActions {
                         VmActions.reserve(
                                 s.secondary(),
                                 PairEligibility.secondServerMemoryMiB(s.spec(), s.purpose())));
-                // A mirror sync copies only disks, so ISOs may still change. The other kinds of
-                // sync transfer the guest with its current ISOs.
+                // ISOs may change during a sync only if the sync is for a mirror. Such a sync
+                // copies only disks and does not involve the ISOs. Other syncs transfer the running
+                // guest with its current ISOs.
                 if (s.purpose() == PairPurpose.MIRROR) {
                     actions.addAll(isoActions(s.vm(), s.primary()));
                 }
@@ -155,9 +158,10 @@ public final class VmPendingActions {
                 if (s.spec().isMirrored()) {
                     actions.addAll(VmPairing.lockstepChecks(s.primary(), s.secondary()));
                 } else {
-                    // Without mirrored disks, the VM may restart on a third server as soon as both
-                    // servers' leases expire. Do not send CheckRunningInLockstep, because it would
-                    // let the replicas keep each other running beyond their leases.
+                    // Do not send CheckRunningInLockstep, because it would let the replicas keep
+                    // each other running after their servers' leases expire. That is unsafe for a
+                    // VM without mirrored disks, which may restart on a third server as soon as
+                    // both leases have expired.
                     actions.add(VmActions.checkRunning(s.vm(), s.primary()));
                     actions.add(VmActions.checkRunning(s.vm(), s.secondary()));
                 }

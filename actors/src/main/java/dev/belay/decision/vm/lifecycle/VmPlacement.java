@@ -25,11 +25,6 @@ import java.util.Optional;
 final class VmPlacement {
     private VmPlacement() {}
 
-    /**
-     * Takes the next step toward the desired state.
-     *
-     * @param priorRefusals servers that have refused and are skipped for now
-     */
     static VmDecisionBuilder placeOrStop(
             VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals) {
         return advance(builder, priorRefusals, false);
@@ -37,9 +32,9 @@ final class VmPlacement {
 
     /**
      * Takes the next step toward the desired state.
-     *
-     * @param placeImmediately true if the VM no longer waits for its dependencies or leaves memory for
-     *     higher-priority VMs
+     * @param priorRefusals servers that have refused and are skipped for now
+     * @param placeImmediately true to place the VM without waiting for its dependencies and without
+     * leaving memory for higher-priority VMs
      */
     static VmDecisionBuilder advance(
             VmDecisionBuilder builder, List<PlacementRefusal> priorRefusals, boolean placeImmediately) {
@@ -124,8 +119,8 @@ final class VmPlacement {
     }
 
     /**
-     * Marks the VM as stopped or deleted, and applies any pending revert. The VM must no longer be
-     * running.
+     * Marks the VM as stopped or deleted, and applies any pending snapshot revert. The caller must
+     * ensure that the VM is no longer running.
      */
     static VmDecisionBuilder finishStop(VmDecisionBuilder builder) {
         var context = builder.context();
@@ -165,9 +160,9 @@ final class VmPlacement {
     }
 
     /**
-     * Permits a server to start the VM. This is the only way for a VM that is not running to get a
-     * run right (safety.md 1). The journal rejects the grant if the server has since been fenced
-     * (safety.md 3).
+     * Permits a server to start the VM. A VM that is not running can get this permission in no
+     * other way (safety.md 1). The journal rejects the grant if the server has been fenced in the
+     * meantime (safety.md 3).
      */
     static VmDecisionBuilder grantStart(VmDecisionBuilder builder, ReplicaId replicaId) {
         return builder.addReportStep(
@@ -182,6 +177,7 @@ final class VmPlacement {
         return Duration.ofSeconds(Math.min(60, 2L << Math.min(5, vm.consecutiveFailures())));
     }
 
+    /** Returns why the server cannot take the VM, or empty if it can. */
     private static Optional<PlacementRefusal> findRefusal(
             Vm vm,
             ClusterView view,

@@ -29,7 +29,10 @@ import java.util.List;
  * server.
  */
 public final class VmRecovery {
-    /** Consecutive failures allowed on one server before trying another. */
+    /**
+     * The number of consecutive failures beyond which another server is tried. Changing servers
+     * does not reset the count.
+     */
     public static final int MAX_FAILURES_PER_SERVER = 3;
 
     /** How long a replica must run before the VM's failure count is reset. */
@@ -40,6 +43,9 @@ public final class VmRecovery {
     /**
      * Handles the loss or fencing of the replica's server, and ignores other inputs. All states in
      * which the VM may be running share this handler.
+     *
+     * <p>A restart needs a fencing proof, which is evidence that the server no longer runs the VM.
+     * An expired lease is not enough for a VM that can run without a lease.
      */
     static Decision<VmEvent, VmAction> handleServerLoss(
             Present state, ReplicaId replicaId, VmDecisionContext context, VmInput input) {
@@ -60,6 +66,10 @@ public final class VmRecovery {
         };
     }
 
+    /**
+     * Records the start, ends any failover, and looks for a second server if the VM needs a mirror
+     * or a secondary.
+     */
     static VmDecisionBuilder onStarted(
             VmDecisionBuilder builder, ReplicaId replicaId, String detail, List<Timing> timings) {
         var context = builder.context();
@@ -81,8 +91,8 @@ public final class VmRecovery {
 
     /**
      * Adds the timings of the decision and of the server's steps to the failover report. The server
-     * reports only durations. Its steps ran sequentially, so their timestamps are calculated
-     * backward from the current time.
+     * reports only the duration of each step. To derive timestamps, this method assumes that the
+     * steps ran in sequence and have just finished.
      */
     static VmDecisionBuilder recordTimings(
             VmDecisionBuilder builder, ReplicaId replicaId, List<Timing> timings) {
@@ -166,7 +176,6 @@ public final class VmRecovery {
                 .addAction(new VmAction.StopReplica(replicaId, true));
     }
 
-    /** Shuts the guest down gracefully, so that the VM can restart on another server. */
     static VmDecisionBuilder shutDownToRestartElsewhere(
             VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
         beginPlannedFailover(builder, replicaId, reason);
@@ -179,8 +188,8 @@ public final class VmRecovery {
         var replicaId = stopping.replicaId();
         boolean shouldStayStopped =
                 stopping.vm().desired() == DesiredState.STOPPED || stopping.vm().deleting();
-        // Belay begins a failover before it stops a VM on its own initiative. If no failover is in
-        // progress, a user requested the restart.
+        // Belay begins a failover before it kills a failed replica. If no failover is in progress,
+        // either a user requested the restart or the guest powered itself off.
         boolean isPlannedRestart =
                 stopping.restartElsewhere() ? !stopping.kill() : stopping.vm().failover().isEmpty();
         builder.addReportStep("stopped on " + replicaId.server())
@@ -265,9 +274,10 @@ public final class VmRecovery {
     }
 
     /**
-     * Restarts the VM on the same server if possible. A new server is chosen in three cases: the
-     * journal would reject a grant to this server, this server's disks are outdated, or this server
-     * is being evacuated and another server has capacity.
+     * Restarts the VM on the same server, except in three cases. (1) The server is fenced, is
+     * suspected to be down, or has a new incarnation (generation number). (2) The server's disk
+     * copies are outdated. (3) The server is in maintenance or unhealthy, and a suitable other
+     * server has capacity.
      */
     private static VmDecisionBuilder restartInPlaceIfPossible(
             VmDecisionBuilder builder, ReplicaId lastReplicaId) {
@@ -331,8 +341,8 @@ public final class VmRecovery {
     }
 
     /**
-     * Begins the report of a planned migration. Unlike {@link #beginFailover}, this does not
-     * increase the failover count.
+     * Begins the report of a planned move to another server. Unlike {@link #beginFailover}, this
+     * does not increase the failover count.
      */
     static void beginPlannedFailover(VmDecisionBuilder builder, ReplicaId replicaId, String reason) {
         if (builder.vm().failover().isPresent()) {
@@ -362,8 +372,8 @@ public final class VmRecovery {
     }
 
     /**
-     * Terminates the mirror of a VM that has stopped. No more writes are acknowledged, so both disk
-     * copies stay up to date (safety.md 20).
+     * Terminates the mirror of a VM that has stopped. Both disk copies stay up to date, because a
+     * stopped VM completes no further writes (safety.md 20).
      */
     private static VmDecisionBuilder endMirror(
             VmDecisionBuilder builder, ReplicaId primary, String reason) {

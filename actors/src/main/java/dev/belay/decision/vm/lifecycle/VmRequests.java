@@ -29,7 +29,10 @@ import dev.belay.model.spec.CdromSpec;
 import java.util.List;
 import java.util.Optional;
 
-/** Handles user requests for an existing VM. */
+/**
+ * Handles user requests for an existing VM, such as starting it, stopping it, or reverting its
+ * disks to a snapshot.
+ */
 final class VmRequests {
     private VmRequests() {}
 
@@ -50,8 +53,7 @@ final class VmRequests {
                                     pendingRevert.spec().disks().equals(spec.disks()))
                             .isPresent() ->
                     VmDecisionBuilder.ignored("revert already requested");
-            // These requests would cancel the pending rollback of the disks, or be overwritten by
-            // it.
+            // These requests would either cancel the pending revert or be overwritten by it.
             case VmInput.Start _,
                     VmInput.ChangeSpec _,
                     VmInput.SetProtectionLevel _,
@@ -135,6 +137,10 @@ final class VmRequests {
         return start(builder.addEvent(new VmEvent.SpecChanged(builder.at(), bootOnceSpec)));
     }
 
+    /**
+     * Stops the VM. If a revert is already stopping it, this only cancels the restart that would
+     * follow.
+     */
     private static Decision<VmEvent, VmAction> stop(
             Present state, VmDecisionBuilder builder, boolean kill) {
         var revertWithRestart = state.vm().intent().revert().filter(Vm.Revert::start);
@@ -222,7 +228,8 @@ final class VmRequests {
                             VmPairing.abortSync(builder, s, "requested by the user", true),
                             s.primary(),
                             true);
-            // The graceful shutdown begins once the primary is standalone again.
+            // Abort the sync first. The graceful shutdown begins once the primary is standalone
+            // again.
             case Syncing s ->
                     VmPairing.abortSync(builder, s, "requested by the user", false).build();
             case Lockstep s ->
@@ -231,8 +238,8 @@ final class VmRequests {
             case GoingSolo _ -> builder.build();
             case Stopping s when kill && !s.kill() -> stopReplica(builder, s.replicaId(), true);
             case Stopping _ -> builder.build();
-            // The lost server may still run the VM, so the stop completes only when its fencing is
-            // confirmed.
+            // The lost server might still be running the VM, so the stop completes only when that
+            // server is confirmed as fenced.
             case FailingOver _ -> builder.build();
         };
     }

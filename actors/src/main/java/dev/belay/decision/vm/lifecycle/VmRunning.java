@@ -64,7 +64,7 @@ final class VmRunning {
                                     new VmDecisionBuilder(context, state), state.replicaId())
                             .build();
             // The pairing with a second server was already abandoned, but the VM's server has not
-            // received that decision yet.
+            // received that decision yet. Repeat GoSolo, the command to continue without the peer.
             case VmInput.SyncCompleted(var primary, var secondary, _)
                     when primary.equals(state.replicaId()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.GoSolo(primary, secondary));
@@ -88,8 +88,8 @@ final class VmRunning {
                             EvacuationPolicy.maintenanceReason(state.replicaId()))
                     .build();
         }
-        // The VM no longer needs to leave its server. VmStabilized clears the record of its failed
-        // migrations.
+        // Once the VM no longer needs to leave its server, its record of failed migrations is
+        // obsolete. VmStabilized clears that record.
         return hasObsoleteMigrationFailures(state, context.view())
                 ? builder.addEvent(new VmEvent.VmStabilized(context.at(), state.replicaId().epoch()))
                         .build()
@@ -110,8 +110,8 @@ final class VmRunning {
                 && !EvacuationPolicy.isReadyToMigrate(state.vm(), state.replicaId(), view)
                 && state.vm().shouldRun()
                 && isRestartAllowedByMaintenance(state.replicaId(), view)
-                // Live migration cannot be ruled out until both servers have reported their QEMU
-                // capabilities.
+                // Wait until both servers have reported their QEMU capabilities, because live
+                // migration may turn out to be possible.
                 && view.server(state.replicaId().server()).flatMap(ServerView::qemu).isPresent()
                 && EvacuationPolicy.findRestartTarget(state.vm(), state.replicaId(), view)
                         .flatMap(ServerView::qemu)

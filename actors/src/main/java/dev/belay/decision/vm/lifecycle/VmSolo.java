@@ -43,10 +43,7 @@ import java.util.Optional;
  * blocks its output until instructed to continue, and a secondary's output is always blocked.
  */
 final class VmSolo {
-    /**
-     * How long a planned switchover waits for a checkpoint (a transfer of the primary's state to
-     * the secondary). A checkpoint normally takes 100 ms or less.
-     */
+    /** How long a handover waits for a checkpoint, which normally takes 100 ms or less. */
     private static final Duration CHECKPOINT_TIMEOUT = Duration.ofSeconds(1);
 
     private VmSolo() {}
@@ -61,8 +58,8 @@ final class VmSolo {
                             && shouldIgnorePeerLoss(state, context, reporter) ->
                     VmDecisionBuilder.ignored(
                             "its own disk has failed, and %s may be healthy".formatted(peer));
-            // A claim is a replica's request to continue alone. Its arrival proves that the
-            // claimant is reachable.
+            // By reporting its peer as lost, a replica requests permission to continue alone. Its
+            // server's reachability is not checked, because the report has just arrived from there.
             case VmInput.PeerLost(var reporter, var peer, var reason)
                     when isCurrentPair(state, reporter, peer)
                             && ServerEligibility.isEligibleToRun(context.view(), reporter) ->
@@ -139,7 +136,7 @@ final class VmSolo {
 
     /**
      * Makes the primary the winner after its guest panicked or powered off. Failing over would not
-     * help, because the secondary's guest does the same.
+     * help, because the secondary's guest panics or powers off too.
      */
     private static VmDecisionBuilder makePrimaryWinner(
             VmDecisionContext context, Lockstep state, String reason) {
@@ -148,11 +145,14 @@ final class VmSolo {
     }
 
     /**
-     * Returns whether the claimant is a secondary with a failed disk. Such a secondary should not
-     * win. Its write errors break the lockstep connection, so the healthy primary will make its own
-     * claim. If the primary is actually down, its server soon becomes unreachable, and the
-     * secondary's repeated claim is accepted. A primary's claim is never ignored, because its
-     * output may be blocked until the claim is granted.
+     * Returns whether to ignore a report of a lost peer. A report is ignored if it comes from a
+     * secondary whose own disk has failed, so that the healthy primary wins. The primary will send
+     * its own report, because the secondary's write errors break the lockstep connection. If the
+     * primary is in fact down, its server soon becomes unreachable, and the secondary's next report
+     * is accepted.
+     *
+     * <p>A primary's report is never ignored, because the primary's output may be blocked until a
+     * winner is chosen.
      */
     private static boolean shouldIgnorePeerLoss(
             Lockstep state, VmDecisionContext context, ReplicaId reporter) {
@@ -214,7 +214,10 @@ final class VmSolo {
         return goSolo(builder.addReportStep(reason), winner, loserOf(state, winner), reason);
     }
 
-    /** Lets the winner continue alone without counting a failover, because nothing has failed. */
+    /**
+     * Lets the winner continue alone for a planned reason. Nothing has failed, so the VM's failover
+     * count is unchanged.
+     */
     private static VmDecisionBuilder plannedFailover(
             Lockstep state, VmDecisionContext context, ReplicaId winner, String reason) {
         var builder = new VmDecisionBuilder(context, state);
@@ -273,9 +276,12 @@ final class VmSolo {
     }
 
     /**
-     * Forces a checkpoint before the secondary takes over. Otherwise, a connection opened since the
-     * last checkpoint could hang at a later failover. No event is stored, so a failure during the
-     * wait is handled normally.
+     * Begins a planned handover to the secondary, for an evacuation or a user's switchover request.
+     * A checkpoint is forced first. Without it, a connection opened since the last checkpoint could
+     * hang at a later failover.
+     *
+     * <p>No event is stored yet. If a replica fails before the checkpoint completes, the failure is
+     * handled as if no handover had begun.
      */
     private static Decision<VmEvent, VmAction> beginHandOver(
             Lockstep state, VmDecisionContext context, boolean userRequested) {
@@ -470,10 +476,13 @@ final class VmSolo {
     }
 
     /**
-     * Returns whether a loser counts as terminated. Its output is blocked permanently, so the loss
-     * of its server is normally sufficient. Stronger proof is needed until the winner confirms that
-     * it runs alone. Before then, the loser could still vouch for the winner, that is, keep the
-     * winner running after its server's lease has expired.
+     * Returns whether a loser counts as terminated. Once the winner has confirmed that it runs
+     * alone, the loss of the loser's server is sufficient, because the loser's output is blocked
+     * permanently.
+     *
+     * <p>Before that confirmation, the loss of the server is not sufficient. The loser might still
+     * be alive and extending the winner's watchdog deadline. That would keep the winner running
+     * after the winner's lease has expired.
      */
     private static boolean isLoserTerminated(Present state, VmInput input, ReplicaId replicaId) {
         return switch (state) {

@@ -35,7 +35,7 @@ import java.util.stream.Stream;
  *
  * <pre>
  *  Absent --Create--> Waiting --a server fits--> Placing --Reserved--> Starting --ReplicaStarted--> Running
- *     ^                ^  ^ ^                     |   (RunRightGranted, epoch + 1)                     |
+ *     ^                ^  ^ ^                     |   (StartGranted, epoch + 1)                        |
  *     |                |  | +--ReservationRefused-+                                                    |
  *   Delete             |  |                                                                            |
  *     |                |  +------- FenceProved ------- FailingOver <----- ServerLost ------------------+
@@ -44,13 +44,21 @@ import java.util.stream.Stream;
  *     +--Start  +------------------- Stop, GuestPanicked, DiskFailed ----------------------------------+
  * </pre>
  *
- * <p>A replica is the VM's process on one server, and a {@link ReplicaId} permits it to run.
- * Invariant: a right to run is granted only when no older replica can still be running (safety.md
+ * <p>A replica is the VM's process on one server, and a {@link ReplicaId} identifies it.
+ * Invariant: a start is granted only when no older replica can still be running (safety.md
  * 1, 13).
+ *
  */
 public final class VmStateMachine {
     private VmStateMachine() {}
 
+    /**
+     * Decides how the VM reacts to an input.
+     *
+     * <p>The exit of a <em>loser</em> may be reported in any later state. A loser is the replica
+     * that is terminated when a pair splits, whether the pair served lockstep, mirroring or
+     * migration.
+     */
     public static Decision<VmEvent, VmAction> decide(
             VmState state, VmDecisionContext context, VmInput input) {
         return switch (state) {
@@ -105,7 +113,8 @@ public final class VmStateMachine {
             case VmInput.Create request -> VmCreation.create(state, context, request);
             case VmInput.CreateWithDisks request -> VmCreation.create(state, context, request);
             case VmInput.Request _ -> new Rejected<>(Reason.NOT_FOUND, "No such VM");
-            // This replica is a leftover: its server was unreachable when the VM was deleted.
+            // This replica survived the VM's deletion, because its server was unreachable at the
+            // time.
             case VmInput.ReplicaSeen(var replicaId)
                     when !replicaId.epoch().isAfter(state.lastEpoch()) ->
                     VmDecisionBuilder.actionOnly(new VmAction.StopReplica(replicaId, true));
@@ -139,7 +148,10 @@ public final class VmStateMachine {
         };
     }
 
-    /** Terminates a reported replica if it belongs to an obsolete epoch. */
+    /**
+     * Terminates a reported replica if it is obsolete. Each granted replica gets a higher epoch
+     * than the last.
+     */
     private static Decision<VmEvent, VmAction> onReplicaSeen(Present state, ReplicaId replicaId) {
         if (expectedReplicas(state).contains(replicaId)) {
             return VmDecisionBuilder.ignored("this is the expected instance");
@@ -223,7 +235,8 @@ public final class VmStateMachine {
                                     new VmDecisionBuilder(context, state),
                                     ServerEligibility.withReportedRefusal(state.refusals(), server, reason))
                             .build();
-            // Try other servers instead of waiting for an unavailable candidate.
+            // If the chosen server has become unavailable, try other servers instead of waiting for
+            // its reply.
             case VmInput.Tick _ ->
                     ServerEligibility.unavailabilityReason(state.candidate(), context.view())
                             .map(reason ->
@@ -289,6 +302,10 @@ public final class VmStateMachine {
         };
     }
 
+    /**
+     * Waits for proof that the lost replica has stopped, such as an expired lease or a confirmed
+     * power-off.
+     */
     private static Decision<VmEvent, VmAction> whenFailingOver(
             FailingOver state, VmDecisionContext context, VmInput input) {
         return switch (input) {

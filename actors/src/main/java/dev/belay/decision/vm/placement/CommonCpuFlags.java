@@ -13,8 +13,8 @@ import java.util.stream.Stream;
 /** Chooses a VM's CPU flags so that the VM can run on all of its eligible servers. */
 public final class CommonCpuFlags {
     /**
-     * These flags add CPU state that changes between lockstep checkpoints. That combination is
-     * untested with Windows.
+     * These flags add CPU state that changes between checkpoints. They have not been tested with
+     * Windows in lockstep.
      */
     private static final List<String> FLAGS_EXCLUDED_IN_LOCKSTEP = List.of("hv-synic", "hv-stimer");
 
@@ -39,8 +39,9 @@ public final class CommonCpuFlags {
 
     /**
      * Returns the flags for {@code cpuFlags: auto}. Spectre mitigations are added only if all
-     * servers have reported, because any CPU may lack them. Hyper-V enlightenments (paravirtual
-     * features for Windows) depend only on the kernel, so missing reports are tolerated for them.
+     * servers have reported, because support depends on each server's CPU. Hyper-V enlightenments
+     * (paravirtual features for Windows) are added even if reports are missing, because support
+     * depends only on the kernel.
      */
     public List<String> automaticFlags() {
         var enlightenments =
@@ -55,8 +56,8 @@ public final class CommonCpuFlags {
     }
 
     /**
-     * Returns the VM's flags that at least one server supports, so that a backup can be restored on
-     * different hardware.
+     * Returns the VM's flags, except those that no server supports. Dropping those flags allows a
+     * backup to be restored on different hardware.
      */
     public List<String> restorableFlags() {
         return spec.hardware().flags().stream()
@@ -78,8 +79,8 @@ public final class CommonCpuFlags {
 
     /**
      * Returns the mitigation flags that all servers support. The result is empty if the VM uses the
-     * host CPU, which already includes them. It is also empty if the VM uses the server's
-     * configured CPU model, because that setting takes precedence.
+     * host CPU, which already includes them. It is also empty if the VM specifies no CPU model,
+     * because the server's CPU setting then takes precedence.
      */
     private Stream<String> mitigations() {
         return CpuFlags.ALL.stream()

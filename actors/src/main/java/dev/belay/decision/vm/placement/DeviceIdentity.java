@@ -17,8 +17,12 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Assigns the slots, MAC addresses and boot order that a request omits, so that adding or removing
- * a device does not affect any other device. For a new VM, the {@code current} spec has no devices.
+ * Fills in the slots (positions on a bus), MAC addresses and boot order that a requested spec
+ * omits. The values are chosen so that adding or removing a device does not affect any other
+ * device.
+ *
+ * <p>The parameter {@code current} is the VM's spec before the change. For a new VM, that spec has
+ * no devices.
  */
 public final class DeviceIdentity {
     private DeviceIdentity() {}
@@ -69,6 +73,9 @@ public final class DeviceIdentity {
         return slots;
     }
 
+    /**
+     * Gives each device a slot. The result records only the slots that differ from their defaults.
+     */
     private static VmSpec assignSlots(
             VmSpec spec, Map<String, Integer> fixedSlots, Map<String, Integer> preferredSlots) {
         var devices = Slots.devices(spec);
@@ -140,6 +147,11 @@ public final class DeviceIdentity {
         return nics;
     }
 
+    /**
+     * Returns the boot order. The VM keeps its boot disk unless the request replaces that disk or
+     * selects another disk. A VM that boots a kernel directly ({@link VmSpec#boot}) has no boot
+     * disk.
+     */
     private static List<String> resolveBootOrder(VmSpec requested, VmSpec current) {
         var requestedOrder =
                 requested.bootOrder().isEmpty() ? current.bootOrder() : requested.bootOrder();
@@ -173,7 +185,6 @@ public final class DeviceIdentity {
         return order.stream().distinct().toList();
     }
 
-    /** Returns the errors in a resolved spec. */
     public static List<FieldError> validate(VmSpec spec, VmSpec current) {
         var errors = new ArrayList<FieldError>();
         var devicesBySlot = new HashMap<List<?>, Device>();

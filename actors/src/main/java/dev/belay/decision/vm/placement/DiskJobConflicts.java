@@ -11,9 +11,13 @@ import dev.belay.model.PairPurpose;
 import java.util.Optional;
 
 /**
- * Resolves conflicts between a {@link DiskJob} and a planned change that would abort it: a
- * migration, an evacuation, a level change, a resize or a stop. A change waits for a running job,
- * and a new job is refused while a change is pending. Failure handling never waits.
+ * Resolves conflicts between a {@link DiskJob}, such as a backup, and a planned change that would
+ * abort the job. A planned change is a migration, an evacuation, a level change, a resize or a
+ * stop. A planned change waits for a running job. A new job is refused while a planned change is
+ * pending.
+ *
+ * <p>Failure handling never waits for a job. After a disk failure, a VM may run on the disks of
+ * another server, its disk lender. Every change to such a VM counts as failure handling.
  */
 public final class DiskJobConflicts {
     private DiskJobConflicts() {}

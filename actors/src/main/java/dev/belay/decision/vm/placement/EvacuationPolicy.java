@@ -16,18 +16,19 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides when and how a VM leaves its server. It leaves if the server is in maintenance, if it
- * uses an unhealthy component, or if a user requested a migration.
+ * Decides when and how a VM leaves its server. A VM leaves if the server is in maintenance, if the
+ * VM uses an unhealthy component, or if a user requested a migration.
  *
- * <p>A VM at protection level SYSTEM normally runs in lockstep on a primary and a secondary server.
- * It continues on one of them and then gets a new secondary elsewhere. If it runs alone, or both
- * servers are being evacuated, it gets the new secondary first. A VM at a lower level is
- * live-migrated, along with any disks that the target cannot access. All of this is transparent to
- * the guest. If none of it is possible, the VM stays where it is, unless the operator allows it to
- * be shut down and restarted elsewhere.
+ * <p>A VM at level SYSTEM runs in lockstep on two servers. To leave one server, it continues alone
+ * on the other, and then gets a new secondary elsewhere. If the VM has no secondary, or must leave
+ * both servers, it gets the new secondary before it leaves the primary's server.
  *
- * <p>An unhealthy component causes neither a restart nor a migration to an equally unhealthy
- * server. A secondary or disk mirror on an unhealthy server is kept, because it is better than no
+ * <p>A VM at a lower level is live-migrated, along with any disks that the target cannot access. A
+ * VM that cannot leave while running stays where it is, unless the operator allows a restart
+ * elsewhere.
+ *
+ * <p>An unhealthy component never causes a restart, or a migration to an equally unhealthy server.
+ * A secondary or disk mirror on an unhealthy server is kept, because it is better than no
  * redundancy. VMs do not migrate back when the component recovers.
  *
  * <p>Maintenance and health are read from the {@link ClusterView}. A stale view can cause a
@@ -36,9 +37,11 @@ import java.util.Optional;
 public final class EvacuationPolicy {
     /**
      * After this many failed migrations, a VM gets a disk mirror instead, or is restarted if the
-     * operator allows it. If neither is possible, migration is retried indefinitely. A VM carries
-     * over some failures when it reaches lockstep. This limit must exceed that number, so that at
-     * least one attempt remains.
+     * operator allows it. If neither is possible, migration is retried indefinitely.
+     *
+     * <p>Failed migrations and failed attempts to reach lockstep share one counter. A few failures
+     * can remain on that counter even after the VM reaches lockstep. This limit must be higher than
+     * that remainder, or such a VM could not attempt any migration.
      */
     public static final int MAX_MIGRATION_ATTEMPTS = 5;
 
@@ -72,6 +75,10 @@ public final class EvacuationPolicy {
                         || unhealthyDisk(server, view).isPresent());
     }
 
+    /**
+     * Returns the server's disk storage ({@code DISK}) if it is unhealthy, and otherwise a physical
+     * drive ({@code DRIVE}) with a bad SMART status.
+     */
     public static Optional<Component> unhealthyDisk(ServerName server, ClusterView view) {
         return view.server(server)
                 .flatMap(serverView ->
@@ -117,8 +124,9 @@ public final class EvacuationPolicy {
     }
 
     /**
-     * Returns whether a third server has enough unclaimed memory for a secondary. Without it,
-     * splitting the pair would only lose redundancy.
+     * Returns whether a third server has enough memory for a secondary, in addition to the memory
+     * that waiting VMs have claimed. Without such a server, splitting the pair would only lose
+     * redundancy.
      */
     public static boolean hasThirdServerWithCapacity(Lockstep state, ClusterView view) {
         return PairEligibility.candidates(

@@ -17,7 +17,11 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Finds the VMs that a server may have to start if their current server fails. */
+/**
+ * Finds the VMs that a server may have to start after a failover, so that the server can check
+ * their prerequisites in advance. Adopted VMs, which libvirt launches, are included even if the
+ * server has no copy of their disks (see {@link StartReadiness}).
+ */
 public final class FailoverCandidates {
     /**
      * A VM that may fail over to the server.
@@ -52,9 +56,9 @@ public final class FailoverCandidates {
     }
 
     /**
-     * Returns the spec whose prerequisites the server checks. An adopted (libvirt-launched) VM is
-     * checked even by servers that have no copy of its disks (see {@link StartReadiness}). Its
-     * unneeded base images are omitted, so that those servers do not report them as missing.
+     * Returns the spec to check. An adopted VM's spec is returned without the base images that the
+     * VM no longer needs. Otherwise, a server that has no copy of the disks would report those
+     * images as missing.
      */
     private static VmSpec specToCheck(Vm vm) {
         return vm.spec().adopted().isPresent()
@@ -66,10 +70,7 @@ public final class FailoverCandidates {
         return replicaId.filter(replica -> replica.server().equals(server)).isPresent();
     }
 
-    /**
-     * Maps disk paths to the VM that may be writing to them. Covers only the files that this server
-     * can access.
-     */
+    /** Maps each disk path that the given server can access to the VM that may be writing to it. */
     private static Map<String, VmName> writersByPath(ServerName server, Collection<Present> vms) {
         var writersByPath = new HashMap<String, VmName>();
         for (var state : vms) {

@@ -40,7 +40,7 @@ public final class FailoverCapacity {
         var byServer =
                 new TreeMap<ServerName, List<Present>>(Comparator.comparing(ServerName::value));
         for (var state : vms) {
-            // A lockstep secondary already has its memory reserved.
+            // Skip lockstep VMs, because their secondary already has its memory reserved.
             if (state.vm().shouldRun() && !(state instanceof Lockstep)) {
                 ReplicaIds.current(state)
                         .ifPresent(replicaId ->

@@ -12,19 +12,18 @@ import java.util.Optional;
 /**
  * Decides when the Raft leader should transfer leadership. If the leader's server fails, a lockstep
  * VM on that server cannot fail over until a new leader is elected. Leadership therefore moves to a
- * voter with a lower {@link #failureCost}, preferably a witness (a node that runs no VMs). It moves
- * for no other reason, because each transfer briefly delays writes.
+ * voter with a lower {@link #failureCost}, preferably a witness. It moves for no other reason,
+ * because each transfer briefly delays writes.
  *
- * <p>A target may fail to take or keep leadership. To avoid repeated elections, each transfer is
- * followed by a cooldown. The cooldown doubles when transfers occur in quick succession.
+ * <p>The chosen voter may fail to take or keep leadership. To avoid repeated elections, each
+ * transfer is followed by a cooldown, which doubles when transfers occur in quick succession.
  *
  * <p>Time is measured in polls, which occur at a fixed interval whether or not this node leads. The
  * state is local to each node.
- *
- * @param preferredLeader the preferred leader at the last poll
- * @param consecutivePolls the number of consecutive polls that chose that candidate
+ * @param preferredLeader the voter that the last poll chose
+ * @param consecutivePolls the number of consecutive polls that chose that voter
  * @param pollsSinceTransfer the polls since this node's last transfer, capped at {@link
- *     #MAX_COUNTED_POLLS}
+ * #MAX_COUNTED_POLLS}
  * @param backoffExponent how many times the cooldown has doubled
  */
 public record LeaderTransferPolicy(
@@ -32,7 +31,10 @@ public record LeaderTransferPolicy(
         int consecutivePolls,
         int pollsSinceTransfer,
         int backoffExponent) {
-    /** Prevents a transient condition from triggering a transfer. */
+    /**
+     * How many polls in a row must choose the same voter, so that a transient condition does not
+     * trigger a transfer.
+     */
     static final int MIN_STABLE_POLLS = 10;
 
     static final int BASE_COOLDOWN_POLLS = 60;
@@ -51,17 +53,10 @@ public record LeaderTransferPolicy(
 
     /**
      * A possible leader.
-     *
      * @param eligible whether the voter responds and has caught up with the leader's log
-     * @param failureCost see {@link LeaderTransferPolicy#failureCost}
      */
     public record Voter(ServerName name, boolean witness, boolean eligible, int failureCost) {}
 
-    /**
-     * The outcome of a poll.
-     *
-     * @param transferTo the voter to transfer leadership to, if any
-     */
     public record PollResult(LeaderTransferPolicy nextPolicy, Optional<ServerName> transferTo) {}
 
     public PollResult poll(ServerName leader, List<Voter> voters) {
@@ -87,7 +82,10 @@ public record LeaderTransferPolicy(
                 new LeaderTransferPolicy(Optional.empty(), 0, 0, nextExponent), betterLeader);
     }
 
-    /** Advances time by one poll while another node is the leader. */
+    /**
+     * Advances time by one poll without considering a transfer. This is used on followers and
+     * during the cooldown.
+     */
     public LeaderTransferPolicy skipPoll() {
         return new LeaderTransferPolicy(Optional.empty(), 0, nextPollCount(), backoffExponent);
     }

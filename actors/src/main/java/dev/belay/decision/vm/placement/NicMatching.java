@@ -33,7 +33,7 @@ final class NicMatching {
     }
 
     /**
-     * Maps NIC indexes in the requested spec to indexes in the current spec. A new NIC has no
+     * Maps NIC indexes in the requested spec to indexes in the existing spec. A new NIC has no
      * entry.
      */
     static Map<Integer, Integer> of(VmSpec requestedSpec, VmSpec existingSpec) {
@@ -45,8 +45,8 @@ final class NicMatching {
         matching.matchRemaining((requestedIndex, existingIndex) ->
                 requestedSpec.slots().getOrDefault(Slots.nic(requestedSpec, requestedIndex).key(), -1)
                         == Slots.nic(existingSpec, existingIndex).slotIn(existingSpec));
-        // A NIC that specifies an unknown MAC address is more likely to be new, so it is matched
-        // last.
+        // First match the requested NICs that specify no MAC address. Any other unmatched NIC
+        // specifies a MAC address that the VM does not have, so it is more likely to be new.
         matching.matchByKeys(nic -> nic.mac().isEmpty());
         matching.matchByKeys(_ -> true);
         matching.matchRemaining(Integer::equals);
@@ -60,7 +60,7 @@ final class NicMatching {
                             filter.test(requested.get(requestedIndex))
                                     && key.apply(requested.get(requestedIndex))
                                             .equals(key.apply(existing.get(existingIndex)));
-            // List positions are comparable only if the number of NICs is unchanged.
+            // Prefer the NIC at the same list position, unless the number of NICs has changed.
             if (requested.size() == existing.size()) {
                 matchRemaining(hasSameKey.and(Integer::equals));
             }

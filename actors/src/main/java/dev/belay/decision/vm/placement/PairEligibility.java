@@ -25,8 +25,8 @@ import java.util.stream.Stream;
 
 /**
  * Determines whether a server can become a running VM's lockstep secondary, migration target or
- * disk mirror. The first two receive QEMU's internal state and resume the guest, so they need a
- * compatible QEMU and CPU. A mirror has no such requirements.
+ * disk mirror. A secondary or migration target receives QEMU's internal state and resumes the
+ * guest, so it needs a compatible QEMU and CPU. A mirror has no such requirements.
  */
 public final class PairEligibility {
     /** A secondary holds the guest's memory twice: the current state and the last checkpoint. */
@@ -103,8 +103,8 @@ public final class PairEligibility {
     }
 
     /**
-     * Returns why {@code target} is not eligible for this purpose.
-     *
+     * Returns why {@code target} is not eligible for this purpose. No server is eligible while the
+     * cluster is disarmed, that is, while automatic failover is turned off.
      * @param source the server that runs the VM
      */
     public static Optional<PlacementRefusal> refusal(
@@ -137,8 +137,9 @@ public final class PairEligibility {
     }
 
     /**
-     * Returns whether an adopted (libvirt-launched) VM has only one possible mirror server. A disk
-     * copy there is worth having even if that server's libvirt cannot start the VM.
+     * Returns whether an adopted (libvirt-launched) VM has only one possible mirror server. The
+     * caller then ignores that server's missing prerequisites, because a disk copy is useful even
+     * on a server that cannot start the VM.
      */
     private static boolean isAdoptedVmWithSoleMirrorCandidate(Vm vm, PairPurpose purpose, ClusterView view) {
         return purpose == PairPurpose.MIRROR
@@ -195,8 +196,8 @@ public final class PairEligibility {
     }
 
     /**
-     * Returns whether the guest could continue on a mirror after a local storage failure. A single
-     * storage daemon serves all of the VM's disks, so they fail together, and each needs a copy.
+     * Returns whether the guest could continue on a mirror after a local storage failure. Every
+     * disk must be mirrored, because the VM's disks share one storage daemon and fail together.
      */
     public static boolean areAllDisksMirrored(Vm vm) {
         return vm.spec().disks().stream().allMatch(disk -> disk.kind() == DiskKind.MIRRORED);
@@ -250,8 +251,8 @@ public final class PairEligibility {
         var sourceQemu = source.qemu().orElseThrow();
         var targetQemu = target.qemu().orElseThrow();
         if (spec.adopted().isPresent()) {
-            // Only the host CPU needs a check: libvirt pins the machine type, and rejects a target
-            // that lacks a named CPU model.
+            // Compare the CPUs only if the VM uses the host's CPU model. For a named model, libvirt
+            // checks that the target supports it. libvirt also pins the machine type.
             return spec.hardware()
                     .cpu()
                     .filter(_ ->
@@ -287,8 +288,8 @@ public final class PairEligibility {
                                     sourceQemu.version(),
                                     model));
         }
-        // A newer QEMU has a newer default machine type, but the VM keeps its own type, so an
-        // upgrade is exempt.
+        // A newer QEMU on the target may have a newer default machine type. That is harmless,
+        // because a migrated VM keeps its own type.
         if (!isUpgrade && !sourceQemu.machine().equals(targetQemu.machine())) {
             return Optional.of(
                     "uses machine type %s but %s uses %s, and the types must match (belay.qemu.machine)"
@@ -302,7 +303,7 @@ public final class PairEligibility {
                                     source.name(),
                                     sourceQemu.accelerator()));
         }
-        // The guest detects its CPU only at boot, so the CPU must not change while it runs.
+        // The guest detects CPU features only at boot. They must not change while the guest runs.
         var sourceCpu = CpuIdentity.parse(sourceQemu.cpu());
         var nativeTargetCpu = CpuIdentity.parse(targetQemu.cpu());
         var targetCpu =
@@ -318,10 +319,13 @@ public final class PairEligibility {
     }
 
     /**
-     * Prevents a later mismatch of the time stamp counter (TSC) rate. On a target that scales its
-     * TSC, the guest keeps its original rate. The guest could then migrate to a third server that
-     * has the target's rate but cannot scale. That mismatch would go unnoticed, because only the
-     * servers' rates are compared.
+     * Refuses a migration after which a second migration could change the rate of the guest's time
+     * stamp counter (TSC).
+     *
+     * <p>Suppose that the source has rate A and the target has rate B. With TSC scaling, the guest
+     * keeps rate A on the target. Belay compares only the rates of servers, so it would then allow
+     * a migration to a third server with rate B. If that server cannot scale, the guest's rate
+     * would change to B.
      */
     static Optional<PlacementRefusal> tscScalingRefusal(
             VmSpec spec,

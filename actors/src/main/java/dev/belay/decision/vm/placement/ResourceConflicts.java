@@ -32,8 +32,8 @@ public final class ResourceConflicts {
      */
     public record VmResources(VmSpec spec, Set<ServerName> servers) {
         /**
-         * Omits the disks if the VM is stopped. Another VM may then use those disks, for example to
-         * repair them.
+         * Returns the VM's resources. A stopped VM's disks are omitted, so that another VM can use
+         * them, for example for a repair.
          */
         public static VmResources of(Present vm) {
             var resources = of(vm.vm());
@@ -152,7 +152,8 @@ public final class ResourceConflicts {
                     "VM '%s' already uses this disk, and two writers would corrupt it. Use another file"
                             .formatted(name));
         }
-        // A mirrored disk reads its base image only while the disk is created.
+        // A mirrored disk causes no conflict, because it reads its base image only while the disk
+        // is being created.
         if (ownDisk.kind() == DiskKind.MIRRORED || otherDisk.kind() == DiskKind.MIRRORED) {
             return Optional.empty();
         }
@@ -187,8 +188,8 @@ public final class ResourceConflicts {
     }
 
     /**
-     * Returns whether equal paths can refer to the same file. On different servers they do so only
-     * if the storage is shared.
+     * Returns whether equal paths can refer to the same file. That requires shared storage, or a
+     * server that both VMs may use.
      */
     private static boolean canAccessSameFile(
             Set<ServerName> servers, DiskSpec ownDisk, VmResources other, DiskSpec otherDisk) {

@@ -22,16 +22,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Determines which servers can start or take over a VM, and why the other servers cannot. All
- * results are based on a {@link ClusterView}, which may be slightly stale. A {@link ReplicaId}
- * identifies a replica, which is the VM's process on one server.
+ * Determines which servers can run a replica (a process) of a VM. For any other server, a {@link
+ * PlacementRefusal} states the reason. All results are based on a {@link ClusterView}, which may be
+ * slightly stale.
  */
 public final class ServerEligibility {
     private ServerEligibility() {}
 
     /**
      * Returns the best server that could start the VM. Does not check whether higher-priority VMs
-     * are waiting for that server's capacity, or whether an operator has suspended automatic
+     * are waiting for that server's capacity, or whether an operator has disarmed automatic
      * failover.
      */
     public static Optional<ServerName> bestServer(
@@ -109,7 +109,6 @@ public final class ServerEligibility {
         return vm.upToDateServers().isEmpty() || vm.upToDateServers().contains(server);
     }
 
-    /** Returns a refusal if the server has no up-to-date copy of the VM's disks. */
     public static Optional<PlacementRefusal> outdatedDisksRefusal(Vm vm, ServerView server) {
         if (hasUpToDateDisks(vm, server.name())) {
             return Optional.empty();
@@ -129,7 +128,7 @@ public final class ServerEligibility {
 
     /**
      * Returns a refusal if the VM would fail over to a different server while an operator has
-     * disarmed (suspended) automatic failover. Manual starts are not affected.
+     * disarmed automatic failover. Manual starts are not affected.
      */
     public static Optional<PlacementRefusal> disarmedRefusal(
             Vm vm, ClusterView view, ServerName server) {
@@ -212,10 +211,18 @@ public final class ServerEligibility {
                 : Optional.empty();
     }
 
+    /**
+     * Returns the refusals that carry over to the next attempt. See {@link
+     * PlacementRefusal#reportedByServer}.
+     */
     public static List<PlacementRefusal> refusalsReportedByServers(List<PlacementRefusal> refusals) {
         return refusals.stream().filter(PlacementRefusal::reportedByServer).toList();
     }
 
+    /**
+     * Records the server as having refused, and drops the refusals that do not carry over to the
+     * next attempt.
+     */
     public static List<PlacementRefusal> withReportedRefusal(
             List<PlacementRefusal> refusals, ServerName server, String reason) {
         var result = new ArrayList<>(refusalsReportedByServers(refusals));
@@ -225,8 +232,9 @@ public final class ServerEligibility {
     }
 
     /**
-     * Returns whether the replica's server is unfenced and still has the same incarnation
-     * (generation number). An unresponsive server counts as live, because it may recover shortly.
+     * Returns whether the replica's server has not been fenced and has the same incarnation
+     * (generation number) as the replica. An unresponsive server counts as live, because it may
+     * recover shortly.
      */
     public static boolean isIncarnationLive(ClusterView view, ReplicaId replicaId) {
         return view.server(replicaId.server())
@@ -235,15 +243,18 @@ public final class ServerEligibility {
                 .isPresent();
     }
 
-    /** Returns whether the journal is expected to accept a grant of this run right. */
+    /**
+     * Returns whether the journal is expected to accept an event that permits this replica to run.
+     */
     public static boolean isEligibleToRun(ClusterView view, ReplicaId replicaId) {
         return isIncarnationLive(view, replicaId)
                 && view.server(replicaId.server()).filter(server -> !server.suspect()).isPresent();
     }
 
     /**
-     * Returns whether the replica can be instructed to continue without its peer. Choosing an
-     * unreachable replica would needlessly mark the peer's disks as outdated.
+     * Returns whether the replica can be instructed to continue without its peer. That decision
+     * marks the peer's disks as outdated. Returns false if the replica's server is unreachable,
+     * because the peer's disks would then be given up for nothing.
      */
     public static boolean canContinueWithoutPeer(ClusterView view, ReplicaId replicaId) {
         return isEligibleToRun(view, replicaId)

@@ -5,9 +5,14 @@ import dev.belay.model.spec.VmSpec;
 import java.util.Optional;
 
 /**
- * Interprets the servers' reports on whether they could start a VM. Normally, a server reports only
- * problems. For a VM that libvirt launches, the server must also report that a trial start has
- * succeeded. It does so with an empty text or with a text that begins with {@link #NOTICE_PREFIX}.
+ * Interprets the servers' reports on whether they could start a VM.
+ *
+ * <p>For an ordinary VM, a server's {@code missingPrerequisites} has an entry only if there is a
+ * problem.
+ *
+ * <p>A VM that was adopted from libvirt first needs a trial start. Its entry is absent while that
+ * trial is pending. After a successful trial, the entry is an empty string or begins with {@link
+ * #NOTICE_PREFIX}.
  */
 public final class StartReadiness {
     /** Marks a report that does not prevent a start. */

@@ -14,10 +14,10 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Detects lockstep pairs (one VM running on two servers) in which neither server responds. The two
- * replicas may still be running, because they can keep each other alive without contact with the
- * cluster (safety.md 14). No other server has the VM's disks. Fencing either server would therefore
- * kill a running guest without enabling a restart.
+ * Detects lockstep pairs (one VM running on two servers) in which neither server responds. The
+ * guest may still be running, because the two replicas can keep each other alive without contact
+ * with the cluster (safety.md 14). Fencing these servers could kill that guest. The VM could not
+ * restart elsewhere, because no third server has its disks.
  */
 public final class UnreachablePairs {
     private UnreachablePairs() {}
@@ -76,8 +76,8 @@ public final class UnreachablePairs {
     }
 
     /**
-     * Returns whether the server hosts a current or terminating member of the VM's pair. The peer
-     * may be keeping such a member alive.
+     * Returns whether the server hosts a current or terminating member of the VM's pair. Such a
+     * member may outlive its server's lease, because its peer can keep it alive.
      */
     public static boolean hasPairMemberOn(VmState vm, ServerName server) {
         return vm instanceof VmState.Present present

@@ -23,13 +23,14 @@ import java.util.Optional;
 
 /**
  * Decides which VM is placed first when memory is short. If a server has memory for only one of two
- * waiting VMs, the lower-priority VM yields until a timeout expires. A running VM is never stopped
- * to free memory for another.
+ * waiting VMs, the lower-priority VM leaves that memory to the other for up to {@link
+ * #YIELD_TIMEOUT}. A running VM is never stopped to free memory for another.
  */
 public final class VmPriority {
     /**
-     * How long a VM yields. This is longer than it takes to fence a failed server, so that memory
-     * stays available for that server's higher-priority VMs.
+     * The VMs of a failed server cannot restart until that server is fenced. This timeout is longer
+     * than the default wait for a lease to expire, so that lower-priority VMs do not take the free
+     * memory in the meantime.
      */
     public static final Duration YIELD_TIMEOUT = Duration.ofSeconds(10);
 
@@ -53,8 +54,8 @@ public final class VmPriority {
     }
 
     /**
-     * Limits a claim to the VM's original server, which the VM cannot leave while automatic
-     * failover is disarmed (suspended by an operator).
+     * Limits a claim to the VM's original server. The VM cannot start elsewhere while automatic
+     * failover is disarmed.
      */
     private static MemoryClaim restrictTo(ServerName server, MemoryClaim claim) {
         var placement = claim.placement();
@@ -70,11 +71,10 @@ public final class VmPriority {
     private static Optional<MemoryClaim> claimForState(VmState state) {
         return switch (state) {
             case Waiting s -> claimExcluding(s, refusingServers(s.refusals()));
-            // The candidate may refuse, so the VM keeps its claim on every eligible server.
+            // The candidate server may refuse, so the VM keeps its claim on every eligible server.
             case Placing s -> claimExcluding(s, refusingServers(s.refusals()));
             case FailingOver s -> claimExcluding(s, List.of(s.lostReplica().server()));
-            // The VM is stopping in order to restart on another server, so that memory must stay
-            // free.
+            // The VM will restart on another server once it has stopped, so it needs memory there.
             case VmState.Stopping s when s.restartElsewhere() ->
                     claimExcluding(s, List.of(s.replicaId().server()));
             case VmState.Absent _,
@@ -158,8 +158,8 @@ public final class VmPriority {
     }
 
     /**
-     * Returns a higher-priority VM whose claim leaves less than {@code neededMiB} free on the
-     * server.
+     * Returns a higher-priority VM whose claim would leave less than {@code neededMiB} of free
+     * memory on the server.
      */
     private static Optional<VmName> findVmToYieldTo(
             VmSpec spec, int neededMiB, ServerView server, ClusterView view) {

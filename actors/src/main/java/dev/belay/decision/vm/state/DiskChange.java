@@ -21,17 +21,22 @@ import java.util.stream.Stream;
  * Computes the effect of a spec change on a VM's persistent disks. Disks are identified by name, so
  * a disk that is detached and later reattached keeps its data. The VM can start only on servers
  * where all of its disks are up to date.
+ *
+ * <p>The files of a detached disk or a deleted VM stay on the servers as orphaned disks, which a
+ * new VM can inherit. Orphaned disks are identified by the epochs (start numbers) in which they
+ * were used.
  */
 public final class DiskChange {
     private final Vm vm;
     private final VmSpec newSpec;
+    /** Recently added disks, which the guest may not have used yet. */
     private final List<String> newDiskNames;
     private final List<String> unwrittenDiskNames;
     private final List<OrphanedDisks> orphanedDisks;
 
     /**
-     * The servers where all disks are up to date. Empty if the disks have no data yet, so that any
-     * server is eligible.
+     * The servers where all disks are up to date. The Optional is empty if the disks have no data
+     * yet, in which case any server is eligible.
      */
     private Optional<Set<ServerName>> upToDateServers;
 
@@ -76,7 +81,6 @@ public final class DiskChange {
         return change.rejectionReason.or(change::placementConflict);
     }
 
-    /** Assigns the disks of an earlier VM to a newly created VM. */
     public static Vm withInheritedDisks(Vm vm, OrphanedDisks orphaned, Optional<VmName> previousOwnerName) {
         return vm.withSpecAndDisks(
                 vm.spec().withDisks(orphaned.disks()),
@@ -103,9 +107,9 @@ public final class DiskChange {
                 mirroredDisks(vm.spec()).stream()
                         .filter(disk -> !findUnwrittenDisks(vm).contains(disk.name()))
                         .toList();
-        // Inherited disks stay under the previous owner's name until a start is attempted. Even a
-        // failed start may have moved them to this VM's name. A later request to inherit them
-        // therefore checks where the files are.
+        // Inherited disks count as this VM's disks only after its first start attempt. Until then,
+        // the files stay under the previous owner's name. After a failed start, they may be under
+        // either VM's name. The next request to inherit them checks where they are.
         boolean isInheritancePending =
                 vm.diskHistory().inheritance().isPresent()
                         && !vm.epoch().isAfter(vm.diskHistory().predecessorEpoch());
@@ -123,9 +127,11 @@ public final class DiskChange {
     }
 
     /**
-     * Returns the names of the new disks that the guest cannot have written to. If all disks are
-     * new but a server is already marked as up to date, an unconfirmed start may have used them. In
-     * that case they all count as written.
+     * Returns the names of the new disks that the guest cannot have written to.
+     *
+     * <p>If all disks are new, only a start of the VM can mark a server as up to date. Such a mark
+     * means that the guest may have run, even if the start was never confirmed. The result is then
+     * empty.
      */
     private static List<String> findUnwrittenDisks(Vm vm) {
         var newDiskNames = vm.diskHistory().newDiskNames();
@@ -187,7 +193,8 @@ public final class DiskChange {
         var commonServers = new HashSet<>(detachedDisk.get().upToDateServers());
         upToDateServers.ifPresent(commonServers::retainAll);
         if (commonServers.isEmpty() && disk.isTpm()) {
-            // The user cannot choose another name for the TPM disk, so it is recreated.
+            // For any other disk, the change is rejected and the user must choose another disk
+            // name. The TPM disk cannot be renamed, so create a new one instead.
             newDiskNames.add(disk.name());
             return;
         }

@@ -6,18 +6,15 @@ import dev.belay.model.WireName;
 
 /**
  * The reason why a server did not accept a VM.
- *
- * @param reportedByServer true if the server itself refused, in which case it is not asked again
- *     for a while; false if it was ruled out without being asked
+ * @param reportedByServer true if the server refused or is treated as having refused, for example
+ * because a start or sync failed there. Such a server is not asked again for a while. False if the
+ * reason is derived from the cluster view at each attempt.
  */
 public record PlacementRefusal(
         ServerName server,
         @WireName("why") String reason,
         @WireName("asked") boolean reportedByServer) {
-    /**
-     * The start of an alternative wording of the maintenance reason, stored by releases up to
-     * 0.2.0.
-     */
+    /** In refusals stored by releases up to 0.2.0, the reason may begin with this text. */
     private static final String LEGACY_MAINTENANCE_PREFIX = "it is in maintenance and";
 
     public boolean isForMaintenance() {

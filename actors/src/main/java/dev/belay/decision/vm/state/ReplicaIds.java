@@ -22,14 +22,13 @@ import dev.belay.model.ServerName;
 import java.util.Optional;
 
 /**
- * Queries about a VM's run rights. Each {@link ReplicaId} identifies a replica, which is the VM's
- * process on one server. These methods find the replicas in a {@link VmState}, and check what an
+ * Finds a VM's replicas (its processes, one per server) in a {@link VmState}, and checks what an
  * input proves about them. A fencing proof is evidence that a failed server no longer runs any VMs.
  */
 public final class ReplicaIds {
     private ReplicaIds() {}
 
-    /** Returns the run right of the replica that may currently be running the guest. */
+    /** Returns the ID of the replica that may currently be running the guest. */
     public static Optional<ReplicaId> current(VmState state) {
         return switch (state) {
             case Absent _, Stopped _, Waiting _, Placing _, BackingOff _ -> Optional.empty();
@@ -44,7 +43,7 @@ public final class ReplicaIds {
         };
     }
 
-    /** Returns the run right of the VM's lockstep secondary or disk mirror. */
+    /** Returns the replica ID of the VM's lockstep secondary or disk mirror. */
     public static Optional<ReplicaId> secondary(VmState state) {
         return switch (state) {
             case Syncing s -> Optional.of(s.secondary());
@@ -91,9 +90,10 @@ public final class ReplicaIds {
     }
 
     /**
-     * Returns whether a replica may still be running despite the proof. Lease expiry proves nothing
-     * about a lockstep replica, because its peer can keep it running without a lease. That remains
-     * possible until the replica leaves lockstep or the peer terminates (safety.md 14).
+     * Returns whether a replica may be running despite the proof. This is possible if the proof is
+     * only a lease expiry, and another replica of the VM is still terminating. That other replica
+     * could be a lockstep peer, which can keep the first replica running without a lease (safety.md
+     * 14).
      */
     public static boolean mayRunDespiteProof(Vm vm, FencingProof proof) {
         return proof.kind() == FencingProof.Kind.LEASE && !vm.terminatingReplicas().isEmpty();
@@ -129,7 +129,8 @@ public final class ReplicaIds {
 
     /**
      * Returns whether the input proves that the replica has terminated or that its server is lost.
-     * This weaker check suffices if the replica has no lockstep peer to keep it running.
+     * This check is weaker than {@link #provesTermination}, but suffices if the replica has no
+     * lockstep peer to keep it running.
      */
     public static boolean isTerminatedOrLost(VmInput input, ReplicaId replicaId) {
         return provesTermination(input, replicaId) || reportsServerLoss(input, replicaId);

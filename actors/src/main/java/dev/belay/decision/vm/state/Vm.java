@@ -27,14 +27,13 @@ import java.util.stream.Stream;
 
 /**
  * The data that a VM has in every {@link VmState}. A {@link ReplicaId} identifies a replica, which
- * is the VM's process on one server. A second server may hold a lockstep secondary (a live copy of
- * the guest) or a mirror (a copy of only the disks).
+ * is the VM's process on one server. A second server may hold a lockstep secondary or a mirror (a
+ * copy of only the disks).
  *
- * <p>This record is stored in every snapshot. Add any new record component at the end, also in the
- * nested records. {@link #create} supplies its value for VMs that predate it.
- *
- * @param epoch the sequence number of the latest run right
- * @param problem the most recent problem, until the VM recovers
+ * <p>This record and its nested records are stored in Pekko Persistence snapshots, so add new
+ * record components only at the end. If a stored VM lacks a new component, it gets the value from
+ * {@link #create}.
+ * @param epoch the sequence number of the latest replica
  * @param jobs the long-running jobs that are reading the VM's disks
  */
 @RecordBuilder
@@ -91,18 +90,16 @@ public record Vm(
     /**
      * A request to roll the VM's disks back to an earlier state. It takes effect once the VM has
      * stopped.
-     *
-     * @param spec contains the images from which the mirrored disks are recreated
+     * @param spec names the images from which the mirrored disks are recreated
      * @param start whether the VM starts afterward
      */
     public record Revert(VmSpec spec, boolean start) {}
 
     /**
      * The VM's failures and failovers.
-     *
-     * @param failures the number of consecutive failures without a stable run between them
+     * @param failures the number of failures since the last stable run
      * @param failover the failover in progress
-     * @param reports the last twenty completed failovers, newest last
+     * @param reports the most recent completed failovers, newest last
      */
     @RecordBuilder
     public record FailureHistory(
@@ -115,12 +112,11 @@ public record Vm(
 
     /**
      * The location and history of the VM's disks.
-     *
      * @param upToDateServers the servers with up-to-date copies of the mirrored disks, or the
-     *     server with the local disk. Empty if the VM has no such disks or has never run. During a
-     *     start, this set stays unchanged until the guest may have run
+     * server with the local disk. Empty if the VM has no such disks or has never run. While the VM
+     * starts, this set stays unchanged until the guest may have written to the disks
      * @param diskHistory records whether the guest has ever run. If it has, the disks must exist on
-     *     each up-to-date server
+     * each up-to-date server
      */
     @RecordBuilder
     public record DiskState(
@@ -162,10 +158,10 @@ public record Vm(
     public record Problem(Instant since, @WireName("what") String description) {}
 
     /**
-     * The state of the search for a server that can host the VM's secondary or mirror.
-     *
+     * The results of the recent attempts to pair the VM with a secondary or mirror on another
+     * server.
      * @param failures the number of consecutive failed pairings. A lockstep pair must be stable for
-     *     a while before the count is reset
+     * a while before the count is reset
      * @param refusals why each server refused at the last attempt
      */
     public record PairingAttempts(int failures, List<PlacementRefusal> refusals) {
@@ -263,7 +259,6 @@ public record Vm(
         return desired() == DesiredState.RUNNING && !deleting();
     }
 
-    /** Returns whether a migration to a server other than {@code server} was requested. */
     public boolean shouldMigrateFrom(ServerName server) {
         return migrationTarget().filter(target -> !target.equals(server)).isPresent();
     }
@@ -296,7 +291,7 @@ public record Vm(
                 && !spec().isPinnedByLocalDisk();
     }
 
-    /** Returns the role of the second server at the VM's protection level. */
+    /** Returns the kind of peer that the VM needs: a mirror or a lockstep secondary. */
     public PairPurpose pairPurpose() {
         return needsMirror() ? PairPurpose.MIRROR : PairPurpose.LOCKSTEP;
     }
@@ -317,6 +312,7 @@ public record Vm(
         return withIntent(intent.withSpec(newSpec));
     }
 
+    /** Clears the boot device that was chosen for a single start. */
     Vm withoutBootOnce() {
         return spec().bootOnce().isEmpty() ? this : withSpec(spec().withBootOnce(Optional.empty()));
     }
@@ -400,9 +396,8 @@ public record Vm(
     }
 
     /**
-     * Returns the mirror if the guest is running on the mirror's disks ("borrowing" them). That
-     * happens after the local disks miss a write, which leaves the mirror with the only up-to-date
-     * copy.
+     * Returns the mirror if the guest is running on the mirror's disks. The guest switches to those
+     * disks after its local disks miss a write, because only the mirror is then up to date.
      */
     public Optional<ReplicaId> diskLender() {
         return mirror().filter(mirror -> hasUpToDateDisksOnlyOn(mirror.server()));

@@ -93,7 +93,7 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /**
-     * A server was granted the right to run the VM. Committing this event is the atomic
+     * A server was granted permission to run the VM. Committing this event is the atomic
      * test-and-set that prevents the VM from running twice.
      */
     @WireName("RightGranted")
@@ -127,7 +127,7 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    /** No second server is available, so the VM stays on a single server for now. */
+    /** No second server is available. The VM stays on a single server for now. */
     @WireName("NoPartnerFound")
     record NoPeerFound(Instant at, List<PlacementRefusal> refusals) implements VmEvent {
         public NoPeerFound {
@@ -136,7 +136,8 @@ public sealed interface VmEvent extends JournalEvent {
     }
 
     /**
-     * A second server was granted a run right. Its replica is unusable until the sync completes.
+     * A second server was granted permission to run a replica. That replica is unusable until the
+     * sync completes.
      */
     record PairGranted(Instant at, ReplicaId primary, ReplicaId secondary)
             implements VmEvent, GuardedEvent {
@@ -161,9 +162,8 @@ public sealed interface VmEvent extends JournalEvent {
 
     /**
      * A pair was abandoned before its sync completed, and the secondary must be terminated.
-     *
-     * @param skipGoSolo true if the primary is already standalone or is also being terminated, so
-     *     that it need not be told to continue alone
+     * @param skipGoSolo true if the primary needs no command to continue alone, because it has
+     * already left the pair or is also being terminated
      */
     @WireName("PairEnded")
     record PairAborted(
@@ -203,7 +203,10 @@ public sealed interface VmEvent extends JournalEvent {
         }
     }
 
-    /** The primary has stopped writing. Both copies contain all acknowledged writes. */
+    /**
+     * Mirroring has ended because the primary has stopped writing. Both copies contain all
+     * acknowledged writes.
+     */
     record MirrorEnded(
             Instant at,
             ReplicaId primary,
@@ -249,11 +252,6 @@ public sealed interface VmEvent extends JournalEvent {
             @WireName("why") String reason)
             implements VmEvent {}
 
-    /**
-     * The replica has terminated.
-     *
-     * @param unintended whether the termination was unintended
-     */
     record ReplicaEnded(
             Instant at,
             @WireName("right") ReplicaId replicaId,
@@ -262,10 +260,8 @@ public sealed interface VmEvent extends JournalEvent {
             implements VmEvent {}
 
     /**
-     * The replica terminated before its guest ran, so the set of up-to-date disk copies is
-     * unchanged.
-     *
-     * @param unintended whether the termination was unintended
+     * The replica terminated before its guest ran. Nothing was written, so every disk copy that was
+     * up to date still is.
      */
     record StartFailed(
             Instant at,
@@ -279,8 +275,8 @@ public sealed interface VmEvent extends JournalEvent {
     record GuestPoweredOff(Instant at, @WireName("right") ReplicaId replicaId) implements VmEvent {}
 
     /**
-     * The guest is running but unusable, or is paused and waiting.
-     *
+     * The guest has become unusable although its replica is running, for example because a disk is
+     * full.
      * @param description the text that is displayed to users after the VM's name
      */
     @WireName("TroubleBegan")
@@ -324,6 +320,10 @@ public sealed interface VmEvent extends JournalEvent {
 
     record VmDeleted(Instant at, @WireName("last") Epoch lastEpoch) implements VmEvent {}
 
+    /**
+     * Returns a precondition that the journal checks on append: the replica's server incarnation
+     * must be current, and neither fenced nor suspected of having failed.
+     */
     private static JournalGuard grantGuard(ReplicaId replicaId) {
         return new JournalGuard.Grants(replicaId.server(), replicaId.incarnation());
     }

@@ -29,8 +29,12 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Applies events to a VM's state. This class does not validate business rules, so live processing
- * and replay always give the same result. See {@link VmEvent} for the terminology.
+ * Applies events to a VM's state. Replaying an event must give the same result as applying it live,
+ * even if the business rules have changed since. This class therefore checks no business rules.
+ *
+ * <p>Pairing gives the VM a replica on a second server, for mirroring, lockstep or migration. When
+ * a pair splits, the winner continues alone ("goes solo") and the loser is terminated. If a VM's
+ * local disks fail, the VM runs on its mirror's disks. The mirror is then called the disk lender.
  */
 public final class VmEventHandler {
     public static final VmState INITIAL_STATE = new Absent(Epoch.NONE);
@@ -258,9 +262,13 @@ public final class VmEventHandler {
     }
 
     /**
-     * Assumes that the guest wrote to its disks if its server was fenced before confirming the VM's
-     * start. This also records the server of a local disk, because snapshots from earlier versions
-     * lack that information.
+     * Records that the guest may have written to its disks on the fenced server. This is necessary
+     * in two cases:
+     * <ul>
+     * <li>The server may have started the VM without confirming the start.
+     * <li>No server is recorded as having up-to-date disks. This happens with VMs from earlier
+     * releases, which did not store the location of local disks.
+     * </ul>
      */
     private static Vm recordPossibleWrites(Present state, boolean requiresFencing, ReplicaId lostReplica) {
         boolean isDiskLocationUncertain =
@@ -318,9 +326,8 @@ public final class VmEventHandler {
                             primary);
             case VmEvent.LocalDisksOutdated(_, var primary, var mirror, _) ->
                     new Running(vm.withDisksBorrowedFrom(mirror), primary);
-            // During a failover, the mirror is dropped while the lost server is still being fenced.
-            // Unlike a lockstep peer, a mirror cannot keep the lost replica running, so there is no
-            // need to wait for it to terminate.
+            // A failover need not wait for the mirror to terminate. Unlike a lockstep peer, a
+            // mirror cannot keep the VM running on the lost server.
             case VmEvent.MirrorEnded(_, _, var mirror, _) ->
                     withVm(
                             state,
@@ -367,8 +374,8 @@ public final class VmEventHandler {
     }
 
     /**
-     * Caps the count of failed pairings after a start, so that migration or pairing is attempted at
-     * least once more.
+     * Caps the count of failed pairings when the VM starts. A higher count could prevent any
+     * further attempt to migrate or pair the VM.
      */
     private static Vm capPairingFailures(Vm vm) {
         var attempts = vm.pairingAttempts();
@@ -378,9 +385,10 @@ public final class VmEventHandler {
     }
 
     /**
-     * Counts a new lockstep pair as a failed pairing until the pair has been stable for a while, so
-     * that a pair that keeps splitting is retried with a backoff. The count is capped, because a VM
-     * that reached lockstep once is likely to reach it again.
+     * Counts a new lockstep pair as a failed pairing in advance. The count is reset only after the
+     * pair has been stable for a while. If the pair keeps splitting before then, the count grows,
+     * and each retry waits longer. The count is capped, because a VM that reached lockstep once is
+     * likely to reach it again.
      */
     private static Vm countLockstepAsFailureUntilStable(Vm vm) {
         return vm.withPairingAttempts(
@@ -389,8 +397,9 @@ public final class VmEventHandler {
     }
 
     /**
-     * Counts a new mirror as a failed pairing, as {@link #countLockstepAsFailureUntilStable} does. The cap never
-     * lowers the count here, because a working mirror does not show that lockstep would succeed.
+     * Counts a new mirror as a failed pairing in advance, like {@link
+     * #countLockstepAsFailureUntilStable}. A count that already exceeds the cap is kept, because a
+     * working mirror does not show that lockstep would succeed.
      */
     private static Vm countMirrorAsFailureUntilStable(Vm vm) {
         return vm.withPairingAttempts(

@@ -13,8 +13,8 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * The lifecycle state of a VM. A {@link ReplicaId} identifies a replica, which is the VM's process
- * on one server.
+ * The lifecycle state of a VM. A replica is the VM's process on one server. Its {@link ReplicaId}
+ * includes an epoch, which increases with each new replica of the VM.
  */
 public sealed interface VmState {
     /**
@@ -67,7 +67,7 @@ public sealed interface VmState {
         }
     }
 
-    /** A server has received a run right and has been instructed to start the VM. */
+    /** A server has received permission to run the VM and has been instructed to start it. */
     record Starting(Vm vm, @WireName("right") ReplicaId replicaId) implements Present {}
 
     /** The VM runs on a single server, possibly with a disk mirror on another. */
@@ -89,7 +89,7 @@ public sealed interface VmState {
             refusals = List.copyOf(refusals);
         }
 
-        /** Uses the first sync stage of the VM's protection level. */
+        /** Begins the sync at the default stage for the VM's protection level. */
         public Pairing(
                 Vm vm, ReplicaId replicaId, ServerName candidate, List<PlacementRefusal> refusals) {
             this(vm, replicaId, candidate, refusals, vm.firstSyncStage());

@@ -17,7 +17,10 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
-/** Tests the schedule for drills, which test failover by isolating one server at a time. */
+/**
+ * Tests the schedule for drills, which test failover by isolating one server at a time. A drill
+ * succeeds if its outcome is as predicted ({@code AS_FORECAST}).
+ */
 class DrillPlanStateMachineTest {
     private static final ServerName ALPHA = new ServerName("alpha");
     private static final ServerName BRAVO = new ServerName("bravo");
@@ -125,7 +128,7 @@ class DrillPlanStateMachineTest {
     }
 
     /**
-     * A drill that has begun has already disrupted the server's VMs, even if its result was never
+     * The first attempt has already disrupted the server's VMs, even though its result was never
      * recorded.
      */
     @Test

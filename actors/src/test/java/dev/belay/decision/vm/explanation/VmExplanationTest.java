@@ -58,6 +58,10 @@ class VmExplanationTest {
         return VmExplanation.of(state, context.view());
     }
 
+    /**
+     * Returns each state with its name in the API and its protection. The API calls the syncing
+     * state "Raising". In "GoingSolo", one lockstep replica is about to continue without its peer.
+     */
     static Stream<Arguments> states() {
         var pairedVm = lockstepVm().withGrantedEpoch(EPOCH_8).withUpToDateDisksOn(ALPHA, BETA);
         return Stream.of(

@@ -43,8 +43,9 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests a VM on alpha whose local disk fails. The VM keeps running by using (borrowing) the disk
- * copy of its mirror on beta, and then migrates to beta.
+ * Tests a VM on alpha whose local disk fails. The VM keeps running by borrowing the disk copy of
+ * its mirror on beta, and then migrates to beta. In the migration's last state, {@code GoingSolo},
+ * one replica (the winner) continues alone.
  */
 class BorrowedDisksTest {
     private static final Running MIRRORED =

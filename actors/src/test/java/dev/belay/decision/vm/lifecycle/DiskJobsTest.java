@@ -31,8 +31,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests that a running disk job, such as a backup, delays planned changes to a VM but never failure
- * handling.
+ * Tests that planned changes to a VM wait for a running disk job, such as a backup, whereas failure
+ * handling does not.
  */
 class DiskJobsTest {
     private static final VmInput TICK = new VmInput.Tick();
@@ -118,6 +118,9 @@ class DiskJobsTest {
         }
     }
 
+    /**
+     * In the state {@code GoingSolo}, the surviving lockstep replica is switching to running alone.
+     */
     @Test
     void jobDoesNotDelayFailureHandling() {
         for (var failure :

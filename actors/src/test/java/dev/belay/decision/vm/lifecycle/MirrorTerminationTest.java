@@ -82,8 +82,8 @@ class MirrorTerminationTest {
     }
 
     /**
-     * A lockstep secondary could keep the VM on alpha running after alpha's lease has expired. A
-     * mirror cannot, so waiting is unnecessary.
+     * A failover must wait for a lockstep secondary, which could keep the primary running after
+     * alpha's lease has expired. A mirror cannot do that.
      */
     @Test
     void failoverDoesNotWaitForMirrorToTerminate() {

@@ -234,10 +234,6 @@ class PairInputsTest {
                                     NEXT_REPLICA_ID, LOCKSTEP_SPEC, DiskHistory.HAS_RUN));
         }
 
-        /**
-         * A hang report matters here only because of the sync. It is ignored for a VM that runs
-         * alone.
-         */
         @Test
         void primaryGoesSoloWhenItHangsDuringSync() {
             assertThat(
@@ -360,7 +356,7 @@ class PairInputsTest {
     }
 
     /**
-     * The VM's state tracks the losing replica until that replica cannot still be running
+     * The VM's state tracks the losing replica for as long as that replica may be running
      * (safety.md 14).
      */
     @Nested
@@ -378,6 +374,7 @@ class PairInputsTest {
             assertIgnored(unpaired, serverLost(replicaId(EPOCH_8, BETA, INCARNATION_2)));
         }
 
+        /** Lease expiry is not enough in these states, because the loser may outlive its lease. */
         @Test
         void tracksLoserUntilPowerOffWhileGoingSoloOrStopping() {
             var vm = lockstepVm().withGrantedEpoch(EPOCH_8).withTerminatingReplica(BETA_REPLICA);

@@ -297,7 +297,10 @@ class VmChangesTest {
             return applyEvents(state, List.of(new VmEvent.SpecChanged(NOW, spec)));
         }
 
-        /** A mirror sync does not block the change, because a mirror runs no second guest. */
+        /**
+         * A mirror sync does not block the change, because a mirror only stores disks and runs no
+         * guest.
+         */
         @Test
         void changesIsoOfRunningVm() {
             var syncing =
@@ -365,7 +368,7 @@ class VmChangesTest {
                     .contains("currently on alpha");
         }
 
-        /** The VM may have been waiting because it was too large. */
+        /** The VM may have been too large for every server, and may fit after the change. */
         @Test
         void waitingVmRetriesPlacementAfterChange() {
             var waiting = new Waiting(vmWithMirroredDisk(), List.of());
@@ -436,8 +439,8 @@ class VmChangesTest {
         }
 
         /**
-         * Epochs number a VM's instances and are counted per VM name, so the new VM inherits the
-         * disks but no epochs.
+         * Each VM name has its own epoch counter, so a VM with a different name inherits the disks
+         * but not their epochs.
          */
         @Test
         void vmWithDifferentNameCanInheritDisks() {
@@ -455,8 +458,8 @@ class VmChangesTest {
         }
 
         /**
-         * Even a failed start may already have moved the disk files, so that they now belong to the
-         * new VM.
+         * The new VM owns the disk files once it has attempted to start. Even a failed attempt may
+         * have moved the files to the new VM's directory.
          */
         @Test
         void inheritedDisksAreOrphanedAgainOnlyAfterStartAttempt() {

@@ -135,8 +135,9 @@ class VmDampingTest {
         }
 
         /**
-         * A suspect server is unresponsive but not yet fenced. It may recover soon, and it has
-         * failed less often than the quarantined server.
+         * A suspect server is unresponsive but not yet fenced. The VM waits for it instead of using
+         * the quarantined server, because the suspect server may recover soon and has failed less
+         * often.
          */
         @Test
         void waitsForSuspectServer() {
@@ -282,6 +283,10 @@ class VmDampingTest {
                 .contains("belay server confirm-off alpha --yes-i-checked");
     }
 
+    /**
+     * A VM that awaits placement claims memory. The arguments of {@code memoryClaim} are the VM,
+     * its priority, its memory in MiB, and any servers that it cannot use.
+     */
     @Nested
     class WhenCapacityIsLow {
         private final VmInput backOffElapsed = new VmInput.BackOffElapsed(EPOCH_7);
@@ -304,7 +309,9 @@ class VmDampingTest {
                     .contains("beta: its free memory", "higher-priority VM 'db'");
         }
 
-        /** The result must not depend on which VM is notified first that alpha is fenced. */
+        /**
+         * The result must not depend on the order in which the VMs receive alpha's fencing proof.
+         */
         @ParameterizedTest
         @ValueSource(booleans = {true, false})
         void higherPriorityVmIsPlacedWhenOnlyOneFits(boolean lowPriorityFirst) {

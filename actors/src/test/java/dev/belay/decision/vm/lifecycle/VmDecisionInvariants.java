@@ -22,9 +22,11 @@ import java.util.stream.Stream;
 /**
  * Invariants that hold for every accepted decision of the VM state machine.
  *
- * <p>A {@link ReplicaId} permits one replica (the VM's process on one server) to run. A mirror is a
- * second server's copy of the disks. It is called the disk lender while the guest runs on that copy
- * alone. When a pair of replicas splits, the winner continues solo and the loser is terminated.
+ * <p>A replica is the VM's process on one server, and each new replica gets the next epoch number.
+ * When a pair of replicas splits, the winner continues alone ("solo") and the loser is terminated.
+ *
+ * <p>A mirror is a replica that only keeps a copy of the disks. If the guest uses that copy instead
+ * of its local disks, the mirror is called the disk lender.
  */
 public final class VmDecisionInvariants {
     private VmDecisionInvariants() {}
@@ -136,8 +138,8 @@ public final class VmDecisionInvariants {
                             .containsOnly(primary.server(), mirror.server());
                     assertThat(mirror(state)).contains(mirror);
                 }
-                // A mirror that stays up to date may be shut down only after the guest has stopped.
-                // Otherwise it would miss writes.
+                // After this event, the mirror's disk copy receives no more writes but still counts
+                // as up to date. That is safe only if the guest has already stopped.
                 case VmEvent.MirrorEnded(_, var primary, var mirror, _) -> {
                     assertThat(mirror(stateBeforeEvent)).contains(mirror);
                     assertThat(mirror(state)).isEmpty();
@@ -272,7 +274,8 @@ public final class VmDecisionInvariants {
                     assertThat(ReplicaIds.secondary(state)).contains(secondary);
                 }
                 // The secondary is asked to confirm the sync only after the primary has reported
-                // completion. Its reply therefore means that both sides are done (safety.md 22).
+                // completion. The secondary's reply therefore means that both sides are done
+                // (safety.md 22).
                 case VmAction.AwaitSync(var secondary, var primary) ->
                         assertThat(input)
                                 .isInstanceOfSatisfying(
@@ -294,8 +297,7 @@ public final class VmDecisionInvariants {
     }
 
     /**
-     * Asserts that, once a guest may have written, only the disk copies that received all of its
-     * writes count as up to date.
+     * Asserts that a disk copy no longer counts as up to date if it may have missed a guest write.
      */
     private static void assertOtherCopiesOutdated(
             VmState after, VmState before, ReplicaId writer) {

@@ -131,8 +131,8 @@ class VmGuestTest {
         }
 
         /**
-         * Only the primary serves clients. The secondary's guest may have run ahead of it, so its
-         * power-off does not count.
+         * The secondary's guest may run ahead of the primary's. Only the primary's power-off
+         * counts, because only the primary serves clients.
          */
         @Test
         void ignoresPowerOffOfSecondary() {

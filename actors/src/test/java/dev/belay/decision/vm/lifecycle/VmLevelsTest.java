@@ -30,6 +30,9 @@ import org.junit.jupiter.api.Test;
  * configurations.
  */
 class VmLevelsTest {
+    /**
+     * Returns a spec in which the numbers of CPUs, disks and NICs all equal {@code deviceCount}.
+     */
     private static VmSpec lockstepSpec(int deviceCount, DiskKind kind, ServerName... allowedServers) {
         var disk = new DiskSpec("root", kind, Optional.of("/srv/web.raw"), "raw", 0);
         var nic = new NicSpec("br0", "52:54:00:00:00:01", Optional.empty());

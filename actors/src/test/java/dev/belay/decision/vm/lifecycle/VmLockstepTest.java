@@ -65,8 +65,9 @@ import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests a VM at level SYSTEM (lockstep). The primary runs on alpha at epoch 7, and the secondary is
- * on beta. When the pair splits, the winner continues alone ("goes solo") and the loser is killed.
+ * Tests a VM at level SYSTEM (lockstep). The primary runs on alpha at epoch 7, and the secondary on
+ * beta at epoch 8. When the pair splits, the winner continues alone ("goes solo") and the loser is
+ * killed.
  */
 class VmLockstepTest {
     private static final Running RUNNING = new Running(lockstepVm(), ALPHA_REPLICA);
@@ -253,8 +254,9 @@ class VmLockstepTest {
         }
 
         /**
-         * Only after this notification can the replicas keep each other running when their servers'
-         * leases expire. It therefore must not wait for the next periodic check.
+         * After this notification, the two replicas can keep each other running without leases.
+         * Delaying it until the next periodic check would leave the VM without that protection in
+         * the meantime.
          */
         @Test
         void notifiesBothReplicasAsSoonAsLockstepIsCommitted() {
@@ -371,8 +373,8 @@ class VmLockstepTest {
         }
 
         /**
-         * A failover also breaks a pair, although its sync had succeeded. A long backoff would
-         * leave the VM unprotected against the next failure.
+         * A pair can break after a successful sync, for example in a failover. A long backoff would
+         * then leave the VM unprotected against the next failure.
          */
         @Test
         void repeatedlyBrokenPairIsRecreatedWithinSeconds() {
@@ -441,7 +443,11 @@ class VmLockstepTest {
             assertThat(state.vm().upToDateServers()).containsExactly(ALPHA);
         }
 
-        /** A secondary is unusable until its sync has been committed as complete (safety.md 22). */
+        /**
+         * A secondary is unusable until its sync has been committed as complete (safety.md 22).
+         * {@code DeadlineExtensionExpired} means that the secondary can no longer keep the primary
+         * running without a lease.
+         */
         @Test
         void secondaryDoesNotTakeOverDuringSync() {
             var decision = assertAccepted(SYNCING, BOTH_SERVERS_UP, serverLost(ALPHA_REPLICA));
@@ -474,8 +480,8 @@ class VmLockstepTest {
         }
 
         /**
-         * The cluster view can lag and may not include alpha yet. The two QEMU versions then cannot
-         * be compared.
+         * The cluster view can lag, so alpha might be missing from it. The two servers' QEMU
+         * versions then cannot be compared.
          */
         @Test
         void doesNotPairWhilePrimaryServerIsUnknown() {
@@ -567,8 +573,8 @@ class VmLockstepTest {
         }
 
         /**
-         * An unreachable winner could not receive the command to take over, yet choosing it would
-         * mark its peer's disks as outdated.
+         * An unreachable replica could not receive the command to take over. Choosing it as the
+         * winner would also mark the reachable replica's disks as outdated.
          */
         @Test
         void unreachableReplicaIsNotChosenAsWinner() {
@@ -844,7 +850,10 @@ class VmLockstepTest {
             assertThat(state).isInstanceOf(VmState.Waiting.class);
         }
 
-        /** For example, the start on beta fails if only alpha has the disk image. */
+        /**
+         * A start can fail before the guest runs, for example on a server that lacks the disk
+         * image.
+         */
         @Test
         void failedFirstStartAllowsAnyServerWhenGuestNeverRan() {
             var starting = new VmState.Starting(neverStartedVm().withGrantedEpoch(EPOCH_8), BETA_REPLICA);

@@ -67,6 +67,7 @@ class VmMigrationRequestTest {
         assertThat(pairing.purpose()).isEqualTo(PairPurpose.MIGRATION);
     }
 
+    /** A switchover begins with a forced checkpoint. */
     @Test
     void lockstepVmSwitchesOverWhenSecondaryIsOnTarget() {
         var pair = new Lockstep(lockstepVm(), ALPHA_REPLICA, BETA_REPLICA);
@@ -76,6 +77,7 @@ class VmMigrationRequestTest {
                 .contains(new VmAction.ForceCheckpoint(ALPHA_REPLICA, BETA_REPLICA, false));
     }
 
+    /** {@code SoloGranted} lets the primary continue without its secondary. */
     @Test
     void lockstepVmDropsSecondaryWhenTargetIsThirdServer() {
         var gamma = new ServerName("gamma");

@@ -169,8 +169,8 @@ class VmMirrorTest {
         }
 
         /**
-         * Reservations are renewed during the sync, so a server can refuse one after it has
-         * accepted the first request.
+         * The reservation is renewed during the sync, so a server can refuse it after having
+         * accepted it.
          */
         @Test
         void abortsSyncWhenReservationIsRefusedLate() {
@@ -488,7 +488,8 @@ class VmMirrorTest {
         }
 
         /**
-         * The journal marks the mirror as outdated before the write is acknowledged (safety.md 2).
+         * The primary must not acknowledge the missed write until the journal has marked the mirror
+         * as outdated (safety.md 2).
          */
         @Test
         void dropsMirrorThatMissesWrite() {
@@ -647,8 +648,9 @@ class VmMirrorTest {
         }
 
         /**
-         * A lockstep secondary could keep the primary running after its server's lease has expired.
-         * A mirror cannot.
+         * A failover must wait for a lockstep secondary, because the secondary can permit the
+         * primary to run without a lease. A mirror cannot give that permission, so the failover
+         * need not wait for the mirror.
          */
         @Test
         void leaseExpiryAllowsRestartWithoutWaitingForMirror() {
@@ -672,7 +674,7 @@ class VmMirrorTest {
 
         /**
          * A report of a missed write can arrive after the failover has begun. Going solo would then
-         * mark the mirror as outdated, although the failover needs it.
+         * mark the mirror as outdated, and leave the failover without a usable disk copy.
          */
         @Test
         void fencedPrimaryNeverGoesSolo() {
@@ -685,8 +687,9 @@ class VmMirrorTest {
         }
 
         /**
-         * A terminating replica is treated as a peer that could keep the new primary running
-         * without a lease. If the old mirror stayed on that list, it would block the next failover.
+         * A failover waits for all replicas that are listed as terminating, because a former
+         * secondary among them could still permit the primary to run. If the old mirror stayed on
+         * that list, it would block the next failover.
          */
         @Test
         void treatsMirrorAsTerminatedOnceVmStartsOnItsServer() {
@@ -1030,7 +1033,7 @@ class VmMirrorTest {
         }
 
         /**
-         * The VM must not restart on alpha just because the mirror on beta is still terminating.
+         * Beta must be chosen for the restart even while the mirror on beta is still terminating.
          */
         @Test
         void restartsOnMirrorServerWhenMigrationIsImpossible() {
@@ -1038,8 +1041,8 @@ class VmMirrorTest {
                     context(
                             Samples.serverInMaintenance(ALPHA, INCARNATION_2, true),
                             upServer(BETA, INCARNATION_1, 4096, Samples.OLDER_QEMU));
-            // A server that has just joined has not reported its QEMU yet, so a migration may still
-            // be possible.
+            // A server that has just joined has not reported its QEMU version yet. The restart
+            // waits for that report, which may show that a live migration is possible.
             assertIgnored(MIRRORED, withoutQemuInfo(EVACUATING_ALPHA_WITH_RESTART), TICK);
             var stopping = (Stopping) stateAfter(MIRRORED, context, TICK);
             assertThat(stopping.kill()).isFalse();

@@ -55,6 +55,10 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests which server a VM starts on, and when placement is retried if no server is eligible. */
 class VmPlacementTest {
+    /**
+     * An empty server list. A {@link Placement} lists the allowed, preferred and avoided servers,
+     * in that order.
+     */
     private static final List<ServerName> NONE = List.of();
 
     private static VmState stateAfter(VmState state, VmDecisionContext context, VmInput input) {
@@ -70,10 +74,9 @@ class VmPlacementTest {
     }
 
     /**
-     * The VM cannot fail over, because the same path on another server is a different file.
-     *
+     * The VM's disk is a local file, which no other server can access.
      * @param locationRecorded false to simulate an earlier Belay release, which did not record the
-     *     disk's server
+     * disk's server
      */
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
@@ -188,8 +191,8 @@ class VmPlacementTest {
     }
 
     /**
-     * Changed refusals are written to the journal, so an unstable order would add an event on every
-     * retry.
+     * The list of refusals is written to the journal whenever it changes. A different order counts
+     * as a change, so an unstable order would add an event on every retry.
      */
     @Test
     void refusalsDoNotDependOnOrderOfServersOrMemoryClaims() {

@@ -323,8 +323,8 @@ class VmRecoveryTest {
         }
 
         /**
-         * In this state, the stop is deferred until the lockstep pair has split. QEMU dies before
-         * then.
+         * The stop request is deferred while the VM leaves lockstep (state {@code GoingSolo}). QEMU
+         * crashes during that time.
          */
         @Test
         void crashStartsNoFailoverWhenStopWasRequested() {

@@ -26,7 +26,8 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests graceful and forced stop requests, including a forced stop that follows a graceful stop.
+ * Tests graceful and forced stop requests. Before a graceful stop, a primary "goes solo": it
+ * continues without its secondary.
  */
 class VmRequestsTest {
     private static final VmInput GRACEFUL_STOP = new VmInput.Stop(false);

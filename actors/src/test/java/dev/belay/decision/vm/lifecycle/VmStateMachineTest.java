@@ -57,8 +57,8 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Tests each rule of the VM lifecycle with one example. Every start creates a replica (the VM's
- * process) with the next epoch number. A server's incarnation number increases when it reboots or
- * is fenced. A fencing proof confirms that an incarnation runs no VMs.
+ * process) and increments the VM's epoch. A server's incarnation is incremented when the server
+ * reboots or is fenced. A fencing proof confirms that the VMs of an incarnation have stopped.
  */
 class VmStateMachineTest {
     private static final VmState RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
@@ -293,6 +293,10 @@ class VmStateMachineTest {
                     .isInstanceOf(Ignored.class);
         }
 
+        /**
+         * The reservation must be renewed, because a delayed {@code Release} message could remove
+         * it.
+         */
         @Test
         void keepsRenewingMemoryReservation() {
             assertThat(VmPendingActions.pendingActions(RUNNING))

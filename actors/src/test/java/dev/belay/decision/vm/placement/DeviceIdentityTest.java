@@ -20,6 +20,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Checks that a VM's devices keep their slots (bus positions), MAC addresses and boot order when
+ * its specification changes.
+ */
 class DeviceIdentityTest {
     private static final VmSpec NO_DEVICES = VmSpec.of(new VmName("web"), 64);
 

@@ -275,7 +275,7 @@ class EvacuationPolicyTest {
     class LockstepVmWithoutSecondary {
         private static final Running UNPAIRED = new Running(lockstepVm(), ALPHA_REPLICA);
 
-        /** A switchover to the new secondary then moves the VM without downtime. */
+        /** The VM needs a secondary so that a switchover can move it without downtime. */
         @Test
         void createsSecondaryWhenPrimaryServerIsEvacuated() {
             assertThat(stateAfter(UNPAIRED, EVACUATING_ALPHA, TICK)).isInstanceOf(Pairing.class);
@@ -317,8 +317,9 @@ class EvacuationPolicyTest {
         }
 
         /**
-         * The short-lived pair counts as a failed attempt, so a retry is scheduled. The evacuation
-         * is still blocked, because no server is available for that retry.
+         * Losing a new secondary quickly counts as a failed pairing, which is retried. Here no
+         * server is available for the retry. Without a secondary, the VM cannot switch over to
+         * another server.
          */
         @Test
         void reportsBlockedWhenNewSecondaryIsLost() {
@@ -372,6 +373,10 @@ class EvacuationPolicyTest {
                     .isEqualTo(syncing);
         }
 
+        /**
+         * The reason why a server refused a VM is stored as text. An earlier release may have
+         * stored that text, so its wording for maintenance must be recognized too.
+         */
         @Test
         void listsVmAsUnprotectedOnlyWhenMaintenanceIsTheCause() {
             for (var otherReason : List.of("excluded by placement.only", "no image")) {
@@ -472,7 +477,10 @@ class EvacuationPolicyTest {
                             });
         }
 
-        /** At this point the guest is paused, and both servers have its memory. */
+        /**
+         * After the memory transfer, the guest is paused and both servers have its memory. Either
+         * server could resume the guest.
+         */
         @Test
         void resumesOnSourceWhenTargetIsUnreachableAfterTransfer() {
             var targetUnreachable =
@@ -585,7 +593,8 @@ class EvacuationPolicyTest {
         }
 
         /**
-         * The start can still fail on the target, for example because an image is missing there.
+         * The evacuation is complete only when the VM has started on the target. That start may
+         * fail, for example if an image is missing there.
          */
         @Test
         void reportsEvacuationStatusUntilVmStartsElsewhere() {

@@ -42,8 +42,11 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests the search for a target server when a VM is evacuated from alpha. The VM is stopped only if
- * a target exists. A {@link MemoryClaim} is memory that a VM needs but has not reserved yet.
+ * Tests the search for a target server when a VM is evacuated from alpha. If the target has an
+ * older QEMU, the VM cannot live-migrate and must be restarted there. The VM is stopped for that
+ * restart only after a target has been found.
+ *
+ * <p>A {@link MemoryClaim} is memory that a VM needs but has not reserved yet.
  */
 class EvacuationTargetTest {
     private static final Running RUNNING = new Running(vmThatShouldRun(), ALPHA_REPLICA);
@@ -103,6 +106,7 @@ class EvacuationTargetTest {
                 .contains(new VmAction.Reserve(BETA, EPOCH_8, MEMORY_MIB));
     }
 
+    /** {@code GoSolo} drops the secondary on beta, so that gamma can host a new secondary. */
     @Test
     void acceptsThirdServerWithCapacityForSecondaryAndAllClaims() {
         var pair =

@@ -159,8 +159,9 @@ class FailoverCandidatesTest {
     }
 
     /**
-     * A server gets a new incarnation after a reboot or fencing. If the old replica renewed its
-     * reservation there, the memory would be reserved and released in an endless loop.
+     * A server gets a new incarnation number after a reboot or fencing. If the VM kept renewing a
+     * memory reservation from the old incarnation, the server would reserve and release that memory
+     * in an endless loop.
      */
     @Test
     void doesNotRenewReservationOnNewIncarnation() {

@@ -19,9 +19,11 @@ import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests when the Raft leader (alpha) transfers leadership, and to which voter. A voter's failure
- * cost rates how much VMs would suffer if it failed while it is the leader. Gamma is the witness,
- * which votes but runs no VMs.
+ * Tests when the Raft leader transfers leadership, and to which voter. Alpha is the leader, and
+ * gamma is the witness.
+ *
+ * <p>A voter's failure cost rates the impact on VMs if that voter fails as the leader. The cost is
+ * 2 if the voter runs a lockstep primary, and 1 if it runs a secondary.
  */
 class LeaderTransferPolicyTest {
     private static final Voter WITNESS = new Voter(GAMMA, true, true, 0);
@@ -156,7 +158,8 @@ class LeaderTransferPolicyTest {
     void cooldownGrowsWhenLeadershipKeepsReturning() {
         int transfers = 0;
         var policy = LeaderTransferPolicy.INITIAL;
-        // Simulates a day in which the witness loses leadership two minutes after each transfer.
+        // Simulates a day, at one poll per second, in which leadership returns to alpha two minutes
+        // after each transfer.
         for (int poll = 0, followerPollsLeft = 0; poll < 86_400; poll++) {
             if (followerPollsLeft > 0) {
                 followerPollsLeft--;

@@ -76,6 +76,7 @@ class PairEligibilityTest {
         return VmExplanation.of(state, view);
     }
 
+    /** Returns a QEMU that has not passed the lockstep self-test. */
     private static QemuInfo unverifiedQemu(String reason) {
         return new QemuInfo(
                 QEMU.version(),
@@ -219,7 +220,10 @@ class PairEligibilityTest {
                                 List.of(new VmAction.Reserve(BETA, EPOCH_8, 0))));
     }
 
-    /** The mirror sync can take a long time and would delay lockstep. */
+    /**
+     * Waiting for the mirror to finish syncing could delay lockstep for a long time. In the state
+     * {@code GoingSolo}, the VM disconnects from the mirror.
+     */
     @Test
     void abortsMirrorSyncWhenLockstepBecomesPossible() {
         var syncing =
@@ -301,8 +305,8 @@ class PairEligibilityTest {
     }
 
     /**
-     * No memory is reserved elsewhere until the VM's own server has verified that it supports
-     * lockstep.
+     * No memory is reserved for a secondary until the VM's current server has passed the lockstep
+     * self-test.
      */
     @Test
     void rejectsSourceWithUnverifiedQemu() {

@@ -62,8 +62,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests that VMs move to a healthier server when a component of their own server, such as memory or
- * a drive, is degraded or has failed.
+ * Tests that VMs move to a healthier server when a component of their own server is degraded or has
+ * failed. A DRIVE component is a physical device, and a DISK component is the file system that
+ * holds VM disks.
+ *
+ * <p>A migration begins in the {@code Pairing} state, which reserves the target. To cancel a
+ * migration, the supervisor sends {@code GoSolo}, which makes the source replica (the winner)
+ * continue alone.
  */
 class UnhealthyServerTest {
     private static final VmInput TICK = new VmInput.Tick();
@@ -213,9 +218,8 @@ class UnhealthyServerTest {
     }
 
     /**
-     * An ordinary migration would drop the mirror first, leaving the only up-to-date copy on the
-     * failing drive. Instead, the VM runs on the mirror's disks (the mirror is its disk lender)
-     * while it migrates.
+     * The VM runs on its mirror's disks during this migration. An ordinary migration would drop the
+     * mirror first, leaving the only up-to-date copy on the failing drive.
      */
     @Test
     void migratesToMirrorServerBeforeLocalDriveFails() {
@@ -262,7 +266,7 @@ class UnhealthyServerTest {
     }
 
     /**
-     * The disk failure broke the lockstep pair. Each replica then claims the right to continue
+     * The disk failure broke the lockstep pair. Each replica then requests permission to continue
      * alone, but only the primary has a working disk.
      */
     @Test

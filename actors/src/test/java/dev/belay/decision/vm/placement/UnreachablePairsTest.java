@@ -47,9 +47,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /**
- * Tests lockstep pairs whose servers are both unreachable. A replica normally stops when its
- * server's lease expires. Lockstep replicas can extend each other's deadlines (vouching), so lease
- * expiry does not prove that they have stopped (safety.md 14).
+ * Tests lockstep pairs whose servers are both unreachable. A replica normally stops at a deadline:
+ * the expiry of its server's lease. Lockstep replicas can extend each other's deadlines beyond the
+ * lease, so lease expiry does not prove that the replicas have stopped (safety.md 14).
  */
 class UnreachablePairsTest {
     private static final VmName WEB = new VmName("web");
@@ -89,6 +89,10 @@ class UnreachablePairsTest {
                 : List.of();
     }
 
+    /**
+     * Reports the loss of the primary's server. The secondary's server counts as lost too, because
+     * the cluster view has no servers.
+     */
     private static VmState bothServersLost() {
         var state = stateAfter(PAIR, new VmInput.ServerLost(ALPHA, INCARNATION_2, List.of()));
         assertThat(state).isInstanceOf(FailingOver.class);
@@ -115,6 +119,10 @@ class UnreachablePairsTest {
                         new VmAction.CheckIncarnation(ALPHA, INCARNATION_2));
     }
 
+    /**
+     * {@code AGENT} means that a fence agent cut the power, and {@code CLEANED} that the server
+     * killed all its VMs.
+     */
     @ParameterizedTest
     @EnumSource(
             value = FencingProof.Kind.class,
@@ -212,8 +220,9 @@ class UnreachablePairsTest {
     }
 
     /**
-     * A mirror only stores a copy of the disks, so no failover has to wait for it to stop. If it is
-     * unreachable, the VM's own server reports that copy as outdated.
+     * Fencing is deferred for a server that hosts only unreachable pairs. Another VM's mirror on
+     * that server makes no difference. A mirror runs no guest, so no failover has to wait for the
+     * mirror to stop.
      */
     @Test
     void mirrorOnServerDoesNotJustifyFencing() {

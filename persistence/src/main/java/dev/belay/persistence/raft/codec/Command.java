@@ -11,11 +11,10 @@ import java.util.UUID;
 public sealed interface Command {
     /**
      * Atomically stores events of one entity.
-     *
      * @param writer identifies the writing entity instance, for diagnostics
      * @param inHistory whether the events also appear in the history, the ordered list of all
-     *     entities' events. The flag is part of the command so that voters running different
-     *     versions store the same history.
+     * entities' events. The sender decides this, because voters running different versions might
+     * decide differently.
      */
     record Append(
             String persistenceId,
@@ -25,7 +24,10 @@ public sealed interface Command {
             List<JournalGuard> guards)
             implements Command {}
 
-    /** Deletes the entity's events up to the sequence number, from both replay and the history. */
+    /**
+     * Deletes the entity's events up to the sequence number. They are no longer replayed, and
+     * disappear from the history.
+     */
     record DeleteTo(String persistenceId, long sequenceNr) implements Command {}
 
     @SuppressWarnings("ArrayRecordComponent")
@@ -38,10 +40,9 @@ public sealed interface Command {
     record RecordBoot(String node, UUID runId) implements Command {}
 
     /**
-     * Requests permission to found a new Pekko cluster.
-     *
+     * Requests permission to found (create) a new Pekko cluster.
      * @param requireAllVoters whether all voters, rather than a majority, must have restarted since
-     *     the last cluster was founded
+     * the previous cluster was founded
      */
     record FoundCluster(String node, UUID runId, boolean requireAllVoters) implements Command {}
 

@@ -13,8 +13,10 @@ import java.util.UUID;
 
 /**
  * Encodes commands for the Raft log. Each entry consists of a format version, a request ID and the
- * command. Any later build may replay a stored command, so a change to a command's format needs a
- * new type code, and the old format must stay readable.
+ * command.
+ *
+ * <p>To change a command's format, add a new type code and keep the old format readable. Any later
+ * Belay release may have to replay the stored commands.
  */
 public final class CommandCodec {
     private static final int VERSION = 1;
@@ -24,6 +26,7 @@ public final class CommandCodec {
     private static final int SAVE_SNAPSHOT = 3;
     private static final int DELETE_SNAPSHOTS = 4;
     private static final int RECORD_BOOT = 5;
+    /** The command that establishes a new cluster. */
     private static final int FOUND_CLUSTER = 6;
     private static final int RECORD_JOIN = 7;
     private static final int REGISTER_VOTER = 8;
@@ -103,6 +106,10 @@ public final class CommandCodec {
         return request;
     }
 
+    /**
+     * Reads a type code and its command. The number passed to {@code in.list} is the minimum size
+     * of an element in bytes.
+     */
     private static Command readCommand(WireReader in) {
         int code = in.u8();
         return switch (code) {
@@ -131,6 +138,7 @@ public final class CommandCodec {
         return new SnapshotRange(in.i64(), in.i64(), in.i64(), in.i64());
     }
 
+    /** Reads a guard, which checks or changes a server's status atomically with an append. */
     private static JournalGuard readGuard(WireReader in) {
         int code = in.u8();
         var server = parseServerName(in.text());

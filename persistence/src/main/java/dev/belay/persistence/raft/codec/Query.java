@@ -16,6 +16,7 @@ public sealed interface Query {
      */
     record RenewLease(String server, long incarnation) implements Query {}
 
+    /** Reads the events of all entities in journal order, starting at offset {@code from}. */
     record History(long from, int maxEvents, int maxBytes) implements Query {}
 
     record Status() implements Query {}

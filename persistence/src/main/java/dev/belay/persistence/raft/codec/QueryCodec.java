@@ -3,8 +3,8 @@ package dev.belay.persistence.raft.codec;
 import dev.belay.persistence.raft.codec.WireReader.MalformedException;
 
 /**
- * Encodes queries for transfer between nodes. Queries are never stored, so the format needs to be
- * compatible only across the two versions that a cluster can run at once.
+ * Encodes journal queries for transfer between nodes. Queries are never stored, so the format needs
+ * to be compatible only across the two Belay releases that a cluster can run at once.
  */
 public final class QueryCodec {
     private static final int FORMAT_VERSION = 1;

@@ -9,10 +9,9 @@ import java.util.function.Supplier;
 
 /**
  * Reads a binary message field by field. Lengths are checked against the remaining input before any
- * allocation, so corrupt input can only cause a {@link MalformedException}.
+ * allocation, so corrupt input causes nothing worse than a {@link MalformedException}.
  */
 public final class WireReader {
-    /** Thrown when the input is not a valid message. */
     public static final class MalformedException extends RuntimeException {
         public MalformedException(String message) {
             super(message);
@@ -63,6 +62,7 @@ public final class WireReader {
         return new UUID(i64(), i64());
     }
 
+    /** Reads a length-prefixed byte array. */
     public byte[] bytes() {
         int length = i32();
         requireRemaining(length);

@@ -45,6 +45,7 @@ public final class WireWriter {
         return i64(value.getMostSignificantBits()).i64(value.getLeastSignificantBits());
     }
 
+    /** Writes a length prefix, followed by the bytes. */
     public WireWriter bytes(byte[] value) {
         return i32(value.length).write(() -> out.write(value));
     }

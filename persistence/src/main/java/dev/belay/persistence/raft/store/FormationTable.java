@@ -11,14 +11,14 @@ import java.util.UUID;
 import java.util.function.Supplier;
 
 /**
- * Implements {@link dev.belay.cluster.ClusterFormation}, which decides whether a node may create
- * ("found") a new Pekko cluster. The table records whether each node's latest process has only
- * booted, has founded a cluster, or has joined a cluster. Founding is allowed only if a majority of
- * the voters have booted but not joined. Each founding starts a new <em>generation</em>.
+ * Implements {@link dev.belay.cluster.ClusterFormation}, which decides whether a node may found a
+ * new Pekko cluster. The table records the phase of each node's latest process: booted, founded a
+ * cluster, or joined a cluster. Founding is allowed only if a majority of the Raft voters have
+ * booted but not joined. Each founding starts a new <em>generation</em>.
  *
- * <p>A founding invalidates all earlier boots. Suppose that three voters boot together and the
- * first creates a cluster. Until the other two join it, they would otherwise still be a majority
- * and could create a second cluster.
+ * <p>A voter counts toward that majority only if it booted after the last founding. Suppose that
+ * three voters boot together and the first founds a cluster. Without this rule, the other two would
+ * still form a majority, and could found a second cluster.
  */
 final class FormationTable {
     private static final String GENERATION_KEY = "generation";

@@ -99,6 +99,7 @@ public final class JournalLogic {
         };
     }
 
+    /** Appends the events if their guards (conditions on the state of servers) hold. */
     private JournalReply append(Command.Append append) {
         var rejection = events.findRejection(append);
         if (rejection.isPresent()) {
@@ -157,6 +158,7 @@ public final class JournalLogic {
         return versionTable.version();
     }
 
+    /** Returns a counter that increases whenever a new Pekko cluster is formed. */
     public long generation() {
         return clusterFormation.generation();
     }

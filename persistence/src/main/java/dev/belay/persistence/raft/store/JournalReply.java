@@ -6,8 +6,9 @@ import dev.belay.persistence.raft.codec.StoredEvent;
 import java.util.List;
 
 /**
- * The state machine's reply to a command or query. Replies to commands are replicated state, so
- * their text must not change between releases.
+ * The Raft state machine's reply to a journal command or query. The text of a command's reply must
+ * not change between releases. These replies are stored in the replicated state, which must be
+ * identical on all voters.
  */
 public sealed interface JournalReply {
     record Done() implements JournalReply {}
@@ -15,9 +16,12 @@ public sealed interface JournalReply {
     /** Another writer has already used the sequence number. Nothing was stored. */
     record Conflict(long highestSequenceNr) implements JournalReply {}
 
-    /** A precondition of the append does not hold. Nothing was stored. */
+    /**
+     * A precondition of an append or a version upgrade does not hold. The command had no effect.
+     */
     record GuardRefused(String reason) implements JournalReply {}
 
+    /** The requesting node may form a new Pekko cluster. */
     record FoundingGranted(long generation) implements JournalReply {}
 
     record FoundingRefused(String reason) implements JournalReply {}
@@ -31,6 +35,7 @@ public sealed interface JournalReply {
 
     record NoSnapshot() implements JournalReply {}
 
+    /** The answer to a server's lease renewal. */
     record Lease(Verdict verdict) implements JournalReply {}
 
     record History(List<HistoryEntry> entries) implements JournalReply {}

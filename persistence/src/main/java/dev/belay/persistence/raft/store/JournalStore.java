@@ -18,8 +18,8 @@ import org.h2.mvstore.type.StringDataType;
 
 /**
  * Stores the journal's state in one MVStore file on this voter's disk. The file always holds the
- * state as of some Raft entry, along with that entry's index. Later changes can be replayed from
- * the Raft log, so a write needs to sync only the log.
+ * state as of some Raft entry, along with that entry's index. The file needs no fsync after each
+ * write, because later entries can be replayed from the Raft log.
  *
  * <p>This class is not thread-safe: the owner must allow either one writer or many readers. Reads
  * may overlap a {@link #commit} if no other write is in progress.
@@ -52,8 +52,8 @@ public final class JournalStore implements AutoCloseable {
      */
     public static JournalStore open(Path file) throws IOException {
         Files.createDirectories(file.toAbsolutePath().getParent());
-        // Disable auto-commit: a commit in the middle of an entry would apply that entry twice
-        // after a crash.
+        // Disable auto-commit. If half of a Raft entry were committed, replay after a crash would
+        // apply that half again.
         var store =
                 new MVStore.Builder()
                         .fileName(file.toString())
@@ -108,7 +108,6 @@ public final class JournalStore implements AutoCloseable {
         store.compact(60, 4 << 20);
     }
 
-    /** Commits and forces all data to disk. */
     public void sync() {
         store.commit();
         store.sync();
@@ -175,8 +174,8 @@ public final class JournalStore implements AutoCloseable {
     }
 
     /**
-     * Closes the store and discards uncommitted changes. Used after a failure in the middle of an
-     * entry.
+     * Closes the store and discards uncommitted changes. Use this if a Raft entry was only partly
+     * applied.
      */
     public void closeWithoutCommit() {
         store.closeImmediately();

@@ -10,8 +10,8 @@ import dev.belay.persistence.raft.codec.WireWriter;
 import java.util.List;
 
 /**
- * Encodes replies for transfer between nodes. Replies to commands are also stored in this format,
- * so that a retried command gets the same reply.
+ * Encodes the journal's replies for transfer between nodes. Replies to commands are also stored in
+ * this format, so that a retried command gets the same reply.
  */
 public final class ReplyCodec {
     private static final int DONE = 1;
@@ -30,11 +30,15 @@ public final class ReplyCodec {
     private static final int VOTER_REGISTRATION = 14;
 
     /**
-     * A status that includes the cluster version. The first cluster version uses {@link #STATUS}.
+     * A status reply that includes the cluster version. At cluster version 1, {@link #STATUS} is
+     * sent instead.
      */
     private static final int VERSIONED_STATUS = 15;
 
-    /** The list index is the wire code, so that the enum's constants can be reordered safely. */
+    /**
+     * A verdict's wire code is its index in this list, and does not depend on the order of the
+     * enum's constants. DOUBTED means that the server is suspected of having failed.
+     */
     private static final List<Verdict> LEASE_VERDICTS =
             List.of(Verdict.GRANTED, Verdict.FENCED, Verdict.UNKNOWN, Verdict.DOUBTED);
 
@@ -85,6 +89,10 @@ public final class ReplyCodec {
         out.i64(event.sequenceNr()).bytes(event.bytes());
     }
 
+    /**
+     * Decodes a reply. The number passed to {@code in.list} is the minimum size of an element in
+     * bytes.
+     */
     public static JournalReply decode(byte[] bytes) {
         var in = new WireReader(bytes);
         int code = in.u8();

@@ -17,11 +17,13 @@ import java.util.Optional;
 
 /**
  * Records the status of each server's incarnations. An incarnation is a generation number that
- * increases after a reboot or fencing. It can be admitted (allowed to run VMs), suspect (not
- * responding) or fenced (permanently excluded).
+ * increases after a reboot or fencing. An incarnation can be admitted (allowed to run VMs), suspect
+ * (not responding; "doubted" in replies) or fenced (permanently excluded).
  *
- * <p>The status determines whether a server's lease is renewed (safety.md 8). It is checked and
- * updated by {@link JournalGuard}s, the preconditions attached to events (safety.md 3).
+ * <p>The status determines whether a server's lease is renewed (safety.md 8). Events carry
+ * preconditions ({@link JournalGuard}) that check and update the status (safety.md 3). The {@code
+ * Grants} precondition applies to an event that assigns a VM to the server. The {@code Trusts}
+ * precondition clears the suspect status.
  */
 final class ServerTable {
     private final JournalStore store;
@@ -41,7 +43,6 @@ final class ServerTable {
         }
     }
 
-    /** The result of evaluating the guards. */
     sealed interface Outcome {
         record Accepted(Map<String, byte[]> changes) implements Outcome {}
 

@@ -47,7 +47,7 @@ public final class SnapshotExport implements AutoCloseable {
         return !running && nextAttempt.hasPassed();
     }
 
-    /** Starts writing a snapshot of the view, and closes the view afterward. */
+    /** Starts writing a snapshot from a view of the store, and closes the view afterward. */
     public synchronized void start(JournalStore.View storeView, TermIndex termIndex) {
         running = true;
         worker.execute(() -> run(storeView, termIndex));
@@ -57,7 +57,8 @@ public final class SnapshotExport implements AutoCloseable {
     public synchronized Optional<Long> registerFinishedSnapshot() {
         var info = finishedSnapshot;
         finishedSnapshot = null;
-        // Installing a snapshot from the leader replaces the directory, which deletes this file.
+        // The file may be missing, because installing a snapshot from the leader replaces the whole
+        // directory.
         if (info == null || !Files.exists(info.getFile().getPath())) {
             return Optional.empty();
         }
@@ -77,8 +78,8 @@ public final class SnapshotExport implements AutoCloseable {
         synchronized (this) {
             finishedSnapshot = snapshot.orElse(null);
             running = false;
-            // Back off after a failure, because retrying after every entry is pointless on a full
-            // disk.
+            // Back off after a failure. Otherwise, a full disk would cause another attempt for
+            // every new log entry.
             nextAttempt =
                     TimeMark.after(snapshot.isPresent() ? Duration.ZERO : RETRY_DELAY);
         }

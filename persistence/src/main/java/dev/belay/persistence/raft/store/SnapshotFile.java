@@ -12,11 +12,11 @@ import java.nio.file.StandardCopyOption;
 
 /**
  * Reads and writes a Raft snapshot, which holds an entire {@link JournalStore} in one flat file. A
- * voter installs a snapshot if it has fallen too far behind.
+ * voter that has fallen too far behind installs a snapshot.
  *
- * <p>The file starts with a magic number and the table count. Each table consists of its name, its
- * rows and a 0 byte. Each row consists of a 1 byte, the key and the value. A separate MD5 file
- * detects corruption.
+ * <p>The file starts with a magic number and the table count. Each table consists of its name and
+ * its rows (key and value). The boolean {@code true} precedes each row, and {@code false} ends the
+ * table. A separate MD5 file detects corruption.
  */
 public final class SnapshotFile {
     private static final int MAGIC = 0x424a5331; // "BJS1"

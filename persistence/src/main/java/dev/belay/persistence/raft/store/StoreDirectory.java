@@ -12,13 +12,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens a voter's {@link JournalStore} and decides whether the existing file can be trusted. If
- * not, the store is rebuilt from the latest snapshot, and later entries are replayed from the Raft
+ * Opens a voter's {@link JournalStore} and decides whether the existing file can be trusted. An
+ * untrusted store is rebuilt from the latest snapshot, and later entries are replayed from the Raft
  * log.
  *
- * <p>The store is not synced on every write. A process crash loses nothing, but a machine crash may
- * lose any part of the file, which MVStore does not always detect. A store that was open during a
- * machine crash is therefore never reused.
+ * <p>A store that was open during a machine crash is never trusted. The store is not synced on
+ * every write, so such a crash may lose any part of the file. MVStore does not always detect that
+ * loss. A crash of only the process loses nothing.
  */
 public final class StoreDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(StoreDirectory.class);
@@ -26,6 +26,10 @@ public final class StoreDirectory {
 
     private final Path directory;
     private final Path storeFile;
+    /**
+     * Holds the ID of the boot during which the store was opened. A clean close deletes this file.
+     * A marker left over from an earlier boot is taken as a sign of a machine crash.
+     */
     private final Path openMarker;
 
     public StoreDirectory(Path directory) {
@@ -68,8 +72,9 @@ public final class StoreDirectory {
     private void restore(SingleFileSnapshotInfo snapshot) throws IOException {
         var snapshotFile = snapshot.getFile().getPath();
         LOG.info("Rebuilding the cluster log store from {}", snapshotFile);
-        // Recompute the checksum, because after a restart the cached value comes from the MD5 file
-        // itself.
+        // Recompute the checksum from the snapshot's data. After a restart, Ratis loads its cached
+        // checksum from the MD5 file, so comparing the cached value with that file would prove
+        // nothing.
         MD5FileUtil.verifySavedMD5(snapshotFile.toFile(), MD5FileUtil.computeMd5ForFile(snapshotFile.toFile()));
         SnapshotFile.restore(snapshotFile, storeFile);
     }

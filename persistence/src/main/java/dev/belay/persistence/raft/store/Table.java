@@ -9,17 +9,25 @@ enum Table {
      * Counters, such as the applied term and index, the newest offset and the cluster generation.
      */
     META("meta"),
-    /** persistence id, NUL, sequence number → offset in the global order (0: none), event. */
+    /**
+     * persistence id, NUL, sequence number → offset (0 if the event is not in {@link #ORDER}),
+     * event.
+     */
     EVENTS("events"),
-    /** offset → key in {@link #EVENTS}. */
+    /** offset (position among the events of all entities) → key in {@link #EVENTS}. */
     ORDER("order"),
     /** persistence id → highest stored sequence number, highest deleted sequence number. */
     ENTITIES("entities"),
     /** persistence id, NUL, sequence number → timestamp, snapshot. */
     SNAPSHOTS("snapshots"),
-    /** server → latest admitted and latest fenced incarnation, see {@link ServerTable}. */
+    /**
+     * server → latest admitted, latest fenced and any suspect incarnation, see {@link ServerTable}.
+     */
     SERVERS("servers"),
-    /** node → state of its latest process, see {@link FormationTable}. */
+    /**
+     * node → state of its latest process, used to form the Pekko cluster, see {@link
+     * FormationTable}.
+     */
     FORMATION("formation"),
     /** voter → registration, see {@link VoterTable}. */
     VOTERS("voters"),

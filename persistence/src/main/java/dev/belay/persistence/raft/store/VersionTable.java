@@ -3,8 +3,9 @@ package dev.belay.persistence.raft.store;
 import dev.belay.cluster.version.ClusterVersion;
 
 /**
- * Stores the cluster version. It is kept in {@link Table#META}, because older voters would reject a
- * new table.
+ * Stores the {@link ClusterVersion}, which determines the message and storage formats in use. The
+ * version is a row in {@link Table#META}. It has no table of its own, because Raft voters that run
+ * an earlier release would reject a new table.
  */
 final class VersionTable {
     private static final String VERSION_KEY = "cluster-version";

@@ -18,7 +18,6 @@ public final class VoterIds {
         return end < 0 ? id : id.substring(0, end);
     }
 
-    /** Returns the ID that belongs to the node, if any. */
     public static Optional<String> findForNode(String node, Collection<String> ids) {
         return ids.stream().filter(id -> nodeName(id).equals(node)).findFirst();
     }

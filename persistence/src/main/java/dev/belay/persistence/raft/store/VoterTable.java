@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Records which voters have participated in the journal. If such a voter starts with an empty
- * directory, it has lost its acknowledged entries and its votes. See {@code EmptyVoterCheck}.
+ * Records which Raft voters have participated in the journal. This lets {@code EmptyVoterCheck}
+ * tell whether a voter with an empty directory is new, or has lost its acknowledged entries and its
+ * votes.
  */
 public final class VoterTable {
     public enum Participation {
@@ -39,7 +40,7 @@ public final class VoterTable {
         }
     }
 
-    /** This key cannot collide with a voter's name. */
+    /** The key of the row that lists the current voters. It cannot collide with a voter's name. */
     private static final String CURRENT_VOTERS_KEY = "=";
 
     private final JournalStore store;
@@ -53,14 +54,14 @@ public final class VoterTable {
         return row == null ? Registration.UNREGISTERED : Registration.read(new WireReader(row));
     }
 
-    /** Stores the current Raft voters. Used only with dynamic membership. */
+    /** Stores the current Raft voters. Used only if the voters can change at runtime. */
     void setVoters(Collection<String> ids) {
         var out = new WireWriter().i32(ids.size());
         ids.stream().sorted().forEach(out::text);
         store.map(Table.VOTERS).put(CURRENT_VOTERS_KEY, out.toBytes());
     }
 
-    /** Returns the current Raft voters, or empty if membership is static. */
+    /** Returns the current Raft voters, or empty if the configuration file fixes them. */
     Optional<List<String>> voters() {
         return Optional.ofNullable(store.map(Table.VOTERS).get(CURRENT_VOTERS_KEY))
                 .map(WireReader::new)

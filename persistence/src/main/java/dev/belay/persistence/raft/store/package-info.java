@@ -1,5 +1,6 @@
 /**
- * The journal's replicated state: its tables, the logic that updates them, replies and snapshots.
+ * The journal's replicated state: its tables, replies and snapshots, and the logic that updates the
+ * tables.
  */
 @NullMarked
 package dev.belay.persistence.raft.store;

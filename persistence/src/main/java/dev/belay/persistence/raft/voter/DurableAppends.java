@@ -14,13 +14,16 @@ import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto.AppendResult;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Enforces two Raft rules before a voter acknowledges entries: the entries must be on the voter's
- * disk, and the voter must still have been in the leader's term when it appended them.
+ * Enforces two Raft rules before a voter acknowledges entries. Ratis 3.3.0 guarantees neither, and
+ * breaking either rule can lose a committed entry.
  *
- * <p>Ratis 3.3.0 guarantees neither. First, a leader may resend entries after a reconnect or a
- * leader change, and Ratis acknowledges them if they are in its in-memory log, even if they are not
- * flushed yet. Second, between checking the term and appending, Ratis may vote for a new leader
- * that lacks the entries. In both cases, a committed entry could be lost.
+ * <p>First, the entries must be on the voter's disk. After a reconnect or a leader change, a leader
+ * can resend entries that the voter has only in memory. Ratis acknowledges those entries without
+ * waiting for a flush.
+ *
+ * <p>Second, the voter must still be in the leader's term when it appends the entries. Ratis checks
+ * the term and appends in two separate steps. In between, the voter can vote for a new leader that
+ * lacks the entries.
  */
 final class DurableAppends {
     private static final Duration FLUSH_POLL_INTERVAL = Duration.ofMillis(1);
@@ -137,9 +140,9 @@ final class DurableAppends {
     }
 
     /**
-     * Polls until the index is flushed, because Ratis has no flush notification. Waiting is needed
-     * in only two cases: after a truncation, when Ratis reports unflushed entries as stored, and
-     * when a former leader receives entries that it is already writing to disk.
+     * Polls until the index is flushed, because Ratis has no flush notification. Usually the index
+     * is already flushed. However, Ratis reports unflushed entries as stored after a truncation,
+     * and a former leader may receive entries that it is still writing to disk.
      */
     private void awaitFlush(long term, long index) throws IOException, InterruptedException {
         while (voter.flushedIndex() < index) {

@@ -24,15 +24,17 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides whether a Raft voter may vote after starting with an empty directory. The check asks the
- * other voters whether this voter has taken part before ({@link Participation#PARTICIPATED}). If so, it
- * has lost entries that it acknowledged, and could help elect a leader that also lacks them.
+ * other voters (its peers) whether this voter has participated before. If it has ({@link
+ * Participation#PARTICIPATED}), the empty directory means that the voter has lost entries that it
+ * acknowledged. Its vote could help elect a leader that also lacks those entries.
  *
- * <p>Each peer's response reflects only the entries that the peer has applied. After a restart, its
- * log may hold more entries, which are applied only once a leader is elected. Until then, the peer
- * can prove participation, but cannot rule it out.
+ * <p>Each peer's response reflects only the entries that the peer has applied. A restarted peer
+ * might not apply all of its entries until a leader is elected. Until then, the peer can prove
+ * participation, but cannot rule it out.
  *
- * <p>In a new cluster, all logs are empty and some voters may not be running yet. The check then
- * waits at most {@link #RESPONSE_TIMEOUT} for them.
+ * <p>In a new cluster, all logs are empty and some voters might not be running yet. After {@link
+ * #RESPONSE_TIMEOUT}, the check proceeds without those voters, provided that a majority is known to
+ * have empty logs.
  */
 public final class EmptyVoterCheck {
     private static final Logger LOG = LoggerFactory.getLogger(EmptyVoterCheck.class);
@@ -48,6 +50,10 @@ public final class EmptyVoterCheck {
         PARTIAL
     }
 
+    /**
+     * A peer's response. The registration is the peer's record of whether this voter has
+     * participated.
+     */
     record PeerReport(Registration registration, Completeness completeness) {}
 
     private final JournalClient client;
@@ -58,8 +64,8 @@ public final class EmptyVoterCheck {
     /**
      * The log index that each peer must apply before its report is complete. This is the lowest
      * end-of-log index that the peer has reported. Later entries do not matter, because this voter
-     * has acknowledged nothing since it started. Using the current end of the log would not work,
-     * because it always stays ahead of the applied index in a busy cluster.
+     * has acknowledged nothing since it started. The peer's current end of log is not used, because
+     * in a busy cluster the applied index never reaches it.
      */
     private final Map<RaftPeerId, Long> requiredAppliedIndexes = new ConcurrentHashMap<>();
 
@@ -130,10 +136,13 @@ public final class EmptyVoterCheck {
             Participation participation, Collection<PeerReport> reports, int majority) {
         return switch (participation) {
             case PARTICIPATED -> true;
-            // Proceed only if a majority of the voters have empty logs, which indicates a new
-            // cluster. In an existing cluster, an unreachable voter may have newer entries.
+            // Proceed only if a majority of the voters, counting this one, have empty logs, which
+            // indicates a new cluster. In an existing cluster, an unreachable voter may have newer
+            // entries.
             case NONE -> count(reports, Completeness.NOTHING_STORED) >= majority - 1;
-            // After its readmission, the voter may have rejoined and then lost its data again.
+            // This voter was allowed to rejoin after a data loss, but that record may be outdated.
+            // A peer without a complete report may have recorded that the voter has rejoined since
+            // then.
             case READMITTED -> false;
         };
     }
@@ -166,7 +175,6 @@ public final class EmptyVoterCheck {
         return new PeerReport(registration, completeness(response.appliedIndex(), requiredIndex));
     }
 
-    /** Classifies a peer's copy. A negative last log index means that the log is empty. */
     static Completeness completeness(long appliedIndex, long lastLogIndex) {
         if (lastLogIndex < 0) {
             return Completeness.NOTHING_STORED;

@@ -10,9 +10,12 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * Persists each Raft voter's <em>age</em>, a counter that the voter increments periodically. A
- * voter stores its own age before reporting it to the other voters, which store it too. If a
- * voter's own value is lower than the value stored by another voter, its data was rolled back.
+ * Persists each Raft voter's freshness counter, which grows while the voter runs and is used to
+ * detect a rollback of its data.
+ *
+ * <p>Each voter periodically increments its own counter, stores it, and then reports it to its
+ * peers. Each peer stores a copy. If a copy is higher than the voter's own value, the voter's data
+ * has been rolled back.
  */
 public final class FreshnessCounters {
     private final Path file;
@@ -23,12 +26,14 @@ public final class FreshnessCounters {
         this.file = file;
     }
 
-    /** Returns a voter's age, or 0 if none is recorded, as in a directory from an older version. */
+    /**
+     * Returns a voter's counter, or 0 if none is recorded, as in a directory from an older version.
+     */
     public synchronized long get(String voter) throws IOException {
         return load().getOrDefault(voter, 0L);
     }
 
-    /** Durably records a voter's age, unless the recorded age is already as high. */
+    /** Durably records a voter's counter, unless the recorded value is already as high. */
     synchronized void advanceTo(String voter, long counter) throws IOException {
         if (counter <= get(voter)) {
             return;

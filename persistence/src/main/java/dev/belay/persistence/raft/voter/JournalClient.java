@@ -31,10 +31,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends journal requests to the current Raft leader and completes them within a bounded time.
  *
- * <p>This class does its own retries. Ratis would wait for its full timeout when the leader is
- * unresponsive, and would let one stuck request block all later requests. Here, requests are
- * independent, and all pending requests are redirected as soon as the local voter sees a new
- * leader. The state machine detects duplicates by request ID.
+ * <p>This class does not use the retry logic of Ratis. That logic waits for its full timeout when
+ * the leader is unresponsive, and lets one stuck request block all later requests. This class
+ * retries each request independently, and redirects all pending requests as soon as the local voter
+ * sees a new leader. Retries are safe, because the state machine detects duplicates by request ID.
  */
 public final class JournalClient implements AutoCloseable {
     private static final Duration MIN_RECONNECT_INTERVAL = Duration.ofMillis(200);
@@ -44,10 +44,9 @@ public final class JournalClient implements AutoCloseable {
     private final RaftPeerId self;
     private final VoterConfiguration votersFromSettings;
 
-    /** The latest Raft configuration that this node has received. */
     private volatile VoterConfiguration latestConfiguration;
 
-    /** The voters to contact: those in the settings and those in the latest configuration. */
+    /** The voters in the settings, plus those in the latest configuration. */
     private volatile List<RaftPeerId> votersToContact;
 
     private final JournalSettings settings;
@@ -60,7 +59,8 @@ public final class JournalClient implements AutoCloseable {
                     1, Thread.ofPlatform().name("journal-timer").daemon().factory());
 
     /**
-     * Never shut down, because it holds no resources while idle, and late responses still need it.
+     * This executor is never shut down: it holds no resources while idle, and responses may arrive
+     * after {@link #close}.
      */
     private final ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
 
@@ -179,8 +179,8 @@ public final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Returns the last known leader, or null if that is the local voter and its disk is stalled. A
-     * stalled leader does not notice when it is replaced.
+     * Returns the last known leader, or null if the local voter is that leader and its disk is
+     * stalled. A stalled leader may not have noticed that it was replaced.
      */
     private @Nullable RaftPeerId leaderUnlessStalled() {
         boolean isStalled = localVoter.map(VoterPeer::isDiskStalled).orElse(false);
@@ -189,8 +189,9 @@ public final class JournalClient implements AutoCloseable {
 
     /**
      * Returns the voter to try after a write was refused. If the local voter knows of a leader,
-     * that leader is tried again, because it may be newly elected and not ready yet. Cycling
-     * through the voters instead would waste a timeout on the previous, failed leader.
+     * that leader is chosen even if it has just refused. A newly elected leader refuses writes
+     * until it is ready. Cycling through the voters instead would waste a timeout on the previous,
+     * failed leader.
      */
     RaftPeerId chooseTargetAfterRefusal(RaftPeerId refusingVoter) {
         var currentLeader = leaderUnlessStalled();
@@ -211,7 +212,11 @@ public final class JournalClient implements AutoCloseable {
     @SuppressWarnings("ArrayRecordComponent")
     record ReadResult(long term, long leaderTerm, VoterConfiguration configuration, byte[] reply) {}
 
-    /** Sends a query to one voter, without retries. */
+    /**
+     * Sends a query to one voter, combined with a request for that voter's Raft configuration. If a
+     * leader returns no configuration, the query is resent without the configuration request.
+     * Failures are not retried.
+     */
     CompletableFuture<ReadResult> queryVoter(RaftPeerId voter, byte[] query) {
         return requestRead(voter, ReadWithVotersCodec.wrapQuery(query))
                 .thenCompose(read -> {
@@ -284,7 +289,8 @@ public final class JournalClient implements AutoCloseable {
             reportedLeaderTerm = read.term();
             var reportedLeader = RaftPeerId.valueOf(read.leader());
             if (settings.hasDynamicVoters() && !votersToContact.contains(reportedLeader)) {
-                // The new leader's address is in the responding voter's configuration.
+                // The new leader's address is unknown here, so fetch it from the responding voter
+                // first.
                 var _ = fetchConfiguration(voter).thenRun(() -> setLeader(reportedLeader));
             } else {
                 setLeader(reportedLeader);
@@ -292,7 +298,9 @@ public final class JournalClient implements AutoCloseable {
         }
     }
 
-    /** Fetches another voter's Raft configuration. Used only with dynamic membership. */
+    /**
+     * Fetches another voter's Raft configuration. Used only if the voters can change at runtime.
+     */
     CompletableFuture<Void> fetchConfiguration(RaftPeerId voter) {
         return send(voter, VoterRequestHandler.encodeConfigurationQuery())
                 .thenAccept(response -> {
@@ -321,8 +329,8 @@ public final class JournalClient implements AutoCloseable {
     boolean isMajorityWithSelf(Set<RaftPeerId> otherVoters) {
         return settings.hasDynamicVoters()
                 ? isMajorityWithSelf(latestConfiguration, otherVoters)
-                        // Check both, because the Raft configuration may be older than the node
-                        // list from which the settings were built.
+                        // Also require a majority of the voters in the settings, because the
+                        // settings may be newer than the Raft configuration.
                         && isMajorityWithSelf(votersFromSettings, otherVoters)
                 : otherVoters.size() >= votersToContact.size() / 2;
     }
@@ -360,11 +368,11 @@ public final class JournalClient implements AutoCloseable {
     }
 
     /**
-     * Sends a voter's age to another voter. The age is a counter used to detect rollbacks (see
-     * {@link FreshnessCounters}).
-     *
-     * @return the age that the recipient had on record, or 0 if the recipient has no journal or
-     *     runs an older version
+     * Reports one voter's freshness counter to another voter. The counter grows while the voter
+     * runs and never decreases. If the recipient has a higher value on record, the reported voter's
+     * disk was restored to an earlier state (see {@link FreshnessCounters}).
+     * @return the value that the recipient had on record, or 0 if the recipient has no journal or
+     * runs an older version
      */
     CompletableFuture<Long> exchangeFreshnessCounter(RaftPeerId recipient, String reportedVoter, long counter) {
         return send(recipient, VoterRequestHandler.encodeFreshnessCounterReport(reportedVoter, counter))
@@ -406,7 +414,8 @@ public final class JournalClient implements AutoCloseable {
         var reply = ratisClient.getClientRpc().sendRequestAsyncUnordered(request);
         var _ =
                 reply.whenComplete((_, failure) -> {
-                    // A "no journal yet" error shows that the connection works.
+                    // Do not reconnect after a "no journal yet" error, which shows that the
+                    // connection works.
                     if (failure != null && !EmptyVoterCheck.isNoJournalError(failure)) {
                         execute(() -> reconnect(voter, failure));
                     }
@@ -452,12 +461,10 @@ public final class JournalClient implements AutoCloseable {
         return votersToContact.stream().filter(voter -> !voter.equals(self)).toList();
     }
 
-    /** Returns the voter IDs in the latest known Raft configuration. */
     public Set<String> voterIds() {
         return latestConfiguration.allVoterIds();
     }
 
-    /** Returns the time since a majority last replied to this node. */
     public Duration timeSinceQuorumContact() {
         return Duration.ofNanos(System.nanoTime() - lastQuorumContactNanos);
     }

@@ -15,7 +15,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Checks that the journal's disk is fast enough for Raft. Every vote and every write waits for an
  * fsync, and a leader change needs several fsyncs in sequence. At 50 ms per fsync, losing the
- * leader stalls the cluster for 1.5 s instead of 0.6 s. At 100 ms, elections may repeat
+ * leader stalls the cluster almost three times as long as usual. At 100 ms, elections may repeat
  * indefinitely, and leases expire.
  */
 public final class JournalDiskLatency {
@@ -32,12 +32,11 @@ public final class JournalDiskLatency {
         try {
             slowDiskWarning(directory, measureFsyncInDirectory(directory)).ifPresent(LOG::warn);
         } catch (IOException e) {
-            // The journal reports an unusable directory when it opens that directory.
+            // No warning is needed, because opening the journal reports an unusable directory.
             LOG.debug("Cannot measure fsync latency in {}", directory, e);
         }
     }
 
-    /** Returns a warning for the operator, or empty if the latency is acceptable. */
     static Optional<String> slowDiskWarning(Path directory, Duration fsyncLatency) {
         return fsyncLatency.compareTo(MAX_FSYNC_LATENCY) <= 0
                 ? Optional.empty()

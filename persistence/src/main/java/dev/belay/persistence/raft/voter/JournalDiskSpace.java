@@ -8,8 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks the free space on the journal's disk. A voter with a full disk cannot store the entries
- * that it must acknowledge, so it exits, and waits for free space at its next start.
+ * Checks the free space on the journal's disk. A voter exits when this disk is full, because it can
+ * no longer store log entries. At its next start, the voter waits until there is enough space.
  */
 public final class JournalDiskSpace {
     /**
@@ -55,7 +55,8 @@ public final class JournalDiskSpace {
         long freeBytes;
         try {
             if (Files.notExists(directory)) {
-                // Creating the directory unconditionally would block on a stalled disk.
+                // Create the directory only if it is missing, because the attempt would block on a
+                // stalled disk.
                 Files.createDirectories(directory);
             }
             freeBytes = freeBytes();
@@ -71,9 +72,9 @@ public final class JournalDiskSpace {
     }
 
     /**
-     * Returns the free space. {@code ImageFile.getUsableSpace} is cheap, but returns zero both for
-     * a full disk and on error. Only then does this method use a {@code FileStore}, which reads the
-     * entire mount table.
+     * Returns the usable space. This method tries {@code java.io} first, because looking up a
+     * {@code FileStore} reads the entire mount table. If {@code java.io} returns zero, the {@code
+     * FileStore} is used to distinguish a full disk from an error.
      */
     private long freeBytes() throws IOException {
         long freeBytes = directory.toFile().getUsableSpace();

@@ -11,8 +11,8 @@ public sealed class JournalException extends RuntimeException {
     }
 
     /**
-     * A write timed out. It may already have been stored, or may be stored later. Only replaying
-     * the entity's events reveals the outcome.
+     * A write timed out or ended without a result. It may already have been stored, may be stored
+     * later, or may never be stored. Only replaying the entity's events reveals the outcome.
      */
     public static final class OutcomeUnknown extends JournalException {
         OutcomeUnknown(String message, Throwable cause) {
@@ -34,14 +34,17 @@ public sealed class JournalException extends RuntimeException {
         }
     }
 
-    /** A precondition of the event does not hold (safety.md 3). Nothing was stored. */
+    /**
+     * The event's guard, which is a precondition that the journal checks, does not hold (safety.md
+     * 3). Nothing was stored.
+     */
     public static final class GuardRefused extends JournalException {
         public GuardRefused(String message) {
             super(message);
         }
     }
 
-    /** The journal rejected the request as invalid. Nothing was stored. */
+    /** The request is invalid or is not allowed in the current state. It had no effect. */
     public static final class Refused extends JournalException {
         public Refused(String message) {
             super(message);

@@ -94,7 +94,10 @@ public record JournalSettings(
         return JournalSettingsBuilder.builder(this).bootstrapMode(mode).build();
     }
 
-    /** Returns whether the actual voters may differ from those in these settings. */
+    /**
+     * Returns whether voters can be added and removed at run time, in which case {@link #voters}
+     * may be outdated.
+     */
     public boolean hasDynamicVoters() {
         return bootstrapMode != BootstrapMode.STATIC;
     }

@@ -45,9 +45,10 @@ import org.slf4j.LoggerFactory;
  * The Raft state machine of a voter. It applies committed entries to the {@link JournalStore} in
  * order, and serves queries.
  *
- * <p>Ratis replays from its latest snapshot, which may be older than the store, so this class skips
- * entries that are already in the store. If applying an entry fails, the voter does not continue
- * with the next entry: Ratis closes the group, and the node exits.
+ * <p>Ratis replays the log from its latest snapshot, which may be older than the store. This class
+ * skips the replayed entries that the store already contains.
+ *
+ * <p>A failure to apply an entry is fatal: Ratis closes the group, and the node exits.
  */
 public final class JournalStateMachine extends BaseStateMachine {
     private static final Logger LOG = LoggerFactory.getLogger(JournalStateMachine.class);
@@ -139,7 +140,10 @@ public final class JournalStateMachine extends BaseStateMachine {
         getLifeCycle().transition(LifeCycle.State.PAUSED);
     }
 
-    /** Syncs the received snapshot to disk. Ratis itself syncs only the checksum file. */
+    /**
+     * Flushes the received snapshot to disk. Ratis itself flushes only the snapshot's checksum
+     * file.
+     */
     private void syncReceivedSnapshot() {
         try {
             RaftFileSync.syncRecursively(receivedSnapshotDirectory());
@@ -265,8 +269,8 @@ public final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Runs a change exclusively. A failure may leave the change partly applied, so the store is
-     * then discarded.
+     * Runs a change under the write lock. If the change fails, the store is discarded, because the
+     * change may be partly applied.
      */
     private <T> T withWriteLock(Function<JournalStore, T> change) {
         lock.writeLock().lock();
@@ -285,8 +289,10 @@ public final class JournalStateMachine extends BaseStateMachine {
     }
 
     /**
-     * Commits the store. The read lock suffices, because the calling thread is the only writer.
-     * Taking the write lock would let a stalled disk block all reads, including lease renewals.
+     * Commits under the read lock, which suffices because the calling thread is the only writer.
+     * With the write lock, a stalled disk would block all reads, including lease renewals. If the
+     * commit fails, the exception is rethrown inside {@link #withWriteLock}, so that the store is
+     * discarded.
      */
     private void commitStore() {
         RuntimeException failure;
@@ -325,7 +331,10 @@ public final class JournalStateMachine extends BaseStateMachine {
         listener.onFatal("The cluster log store failed", cause);
     }
 
-    /** Handles a request from another node. See {@link VoterRequestHandler}. */
+    /**
+     * Handles a request from another node, which arrives as a Ratis stale read. See {@link
+     * VoterRequestHandler}.
+     */
     @Override
     public CompletableFuture<Message> queryStale(Message request, long minIndex) {
         return handle(request.getContent()).thenApply(reply -> toMessage(reply.toBytes()));
@@ -340,7 +349,6 @@ public final class JournalStateMachine extends BaseStateMachine {
         }
     }
 
-    /** See {@link VoterRequestHandler#changeVoters(VoterConfiguration, Map)}. */
     public CompletableFuture<VoterResponse> changeVoters(
             VoterConfiguration from, Map<String, String> to) {
         return Objects.requireNonNull(requestHandler).changeVoters(from, to);
@@ -357,7 +365,8 @@ public final class JournalStateMachine extends BaseStateMachine {
             requireOpenStore();
             return reader.apply(Objects.requireNonNull(logic));
         } catch (MVStoreException e) {
-            // The store is discarded on another thread, because the read lock cannot be upgraded.
+            // Discarding the store needs the write lock, which this thread cannot take while it
+            // holds the read lock. Another thread does the discarding.
             onCorruption(e);
             throw e;
         } finally {
@@ -417,9 +426,8 @@ public final class JournalStateMachine extends BaseStateMachine {
 
     /**
      * Detects that this voter was removed.
-     *
-     * @param allGroups true if the whole server is closing; false if this voter started an election
-     *     and the leader replied that the voter is not a member
+     * @param allGroups true if the whole Ratis server is closing; false if this voter started an
+     * election and the leader replied that the voter is not a member
      */
     @Override
     public void notifyServerShutdown(RoleInfoProto role, boolean allGroups) {
@@ -442,6 +450,7 @@ public final class JournalStateMachine extends BaseStateMachine {
         return clusterVersion;
     }
 
+    /** Returns a counter that increases whenever a new Pekko cluster is formed. */
     public long generation() {
         return generation;
     }

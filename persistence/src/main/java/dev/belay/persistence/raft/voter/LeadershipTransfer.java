@@ -19,9 +19,12 @@ final class LeadershipTransfer {
     }
 
     /**
-     * Transfers leadership to the target. Ratis rejects all writes while the target catches up and
-     * starts an election. If the transfer fails immediately, Ratis 3.3.0 silently keeps rejecting
-     * writes until the next election, so this voter steps down after any failure.
+     * Transfers leadership to the target. Ratis rejects all writes until the target has caught up
+     * and has been elected.
+     *
+     * <p>If the transfer fails, this voter steps down to force an election. The reason is a bug in
+     * Ratis 3.3.0: after a transfer that fails immediately, Ratis keeps rejecting writes until the
+     * next election.
      */
     CompletableFuture<Void> transferTo(RaftPeerId target, Duration timeout) {
         return transfer(target, timeout)
@@ -30,7 +33,8 @@ final class LeadershipTransfer {
                                 stepDown(timeout)
                                         .handle((_, _) -> failure)
                                         .thenCompose(CompletableFuture::failedFuture),
-                        // The thread that reports the failure may hold a Ratis lock.
+                        // Switch threads, because the thread that reports the failure may hold a
+                        // Ratis lock.
                         Thread::startVirtualThread);
     }
 

@@ -12,16 +12,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * Performs one linearizable read by querying all voters in parallel. The read succeeds when one
  * voter has responded as the leader of some term, and a majority has responded with that term or an
- * older term. This proves that no newer leader had acknowledged a write when the read began. The
- * proof relies on neither clocks nor cached leadership.
+ * older term. A newer leader would have needed a vote from that majority. The responses thus prove
+ * that no newer leader had acknowledged a write when the read began. The proof relies on neither
+ * clocks nor cached leadership.
  *
- * <p>The majority is counted in the responding leader's {@link VoterConfiguration}, which includes
- * the previous voters during a change. The voter list in the settings is not used, because it may
- * be outdated: a group of removed voters could then appear to be a majority.
+ * <p>The majority is counted in the responding leader's {@link VoterConfiguration}. During a
+ * membership change, that configuration includes the previous voters. The voter list in the
+ * settings is not used, because it may be outdated. With an outdated list, a group of removed
+ * voters could appear to be a majority.
  *
  * <p>The built-in read of Ratis is unsafe here, because the leader contacts a majority only once
- * per commit index. Between writes it replies from memory, even if it has been replaced while
- * paused or partitioned. It could then renew the lease of a fenced server (safety.md 8).
+ * per commit index. Between writes, the leader replies from memory. A leader that was replaced
+ * while paused or partitioned would reply with stale data, and could renew the lease of a fenced
+ * server (safety.md 8).
  */
 final class QuorumRead {
     private static final Duration NO_REPLY_RETRY_DELAY = Duration.ofMillis(500);
@@ -85,7 +88,6 @@ final class QuorumRead {
         confirmedResponse.completeExceptionally(failure);
     }
 
-    /** Queries the new leader immediately. */
     void onLeaderChanged(RaftPeerId leader) {
         client.execute(() -> sendQuery(leader));
     }
@@ -110,7 +112,10 @@ final class QuorumRead {
                 });
     }
 
-    /** Queries a voter again, unless a later attempt has already started. */
+    /**
+     * Queries a voter, unless an attempt after {@code lastAttempt} has already started. Pass 0 for
+     * a voter that has not been queried yet.
+     */
     private void queryUnlessSuperseded(RaftPeerId voter, int lastAttempt) {
         synchronized (this) {
             if (attempts.getOrDefault(voter, 0) != lastAttempt) {
@@ -152,6 +157,10 @@ final class QuorumRead {
         }
     }
 
+    /**
+     * Returns the response of a leader that a majority has confirmed. Only a leader reports a
+     * positive {@code leaderTerm}.
+     */
     private Optional<JournalClient.ReadResult> findConfirmedLeader() {
         return latestResponses.values().stream()
                 .filter(response -> response.leaderTerm() > 0 && isConfirmedByMajority(response))

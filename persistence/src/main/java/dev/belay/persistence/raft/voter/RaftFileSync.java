@@ -6,9 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 
-/**
- * Forces Raft files to disk where Ratis relies on their durability but does not sync them itself.
- */
+/** Calls fsync on the Raft files that Ratis treats as durable but does not sync itself. */
 final class RaftFileSync {
     private RaftFileSync() {}
 
@@ -26,9 +24,8 @@ final class RaftFileSync {
 
     /**
      * Syncs the open segment at the end of a Raft log. The previous process may have left unflushed
-     * data in the page cache, which Ratis would read back and treat as durable. A plain fsync is
-     * not enough, because the kernel does not retry a write that failed earlier, so the segment is
-     * rewritten.
+     * data in the page cache, which Ratis would read back and treat as durable. The segment is
+     * rewritten, because a plain fsync does not retry a write that failed earlier.
      */
     static void syncOpenSegments(Path logDirectory) throws IOException {
         if (!Files.exists(logDirectory)) {

@@ -21,16 +21,16 @@ import org.apache.ratis.util.TimeDuration;
 /** Translates {@link JournalSettings} into Apache Ratis configuration. */
 public final class RatisConfig {
     /**
-     * The Raft group ID, which is the same in every cluster. It is incremented whenever the meaning
-     * of a command changes, so that incompatible voters never share a group. {@link VoterDirectory}
-     * then migrates the existing log to the new ID.
+     * The Raft group ID, which is the same in every cluster. Increment it whenever the meaning of a
+     * command changes, so that incompatible voters never share a group. {@link VoterDirectory} then
+     * migrates the existing log to the new ID.
      */
     public static final RaftGroupId GROUP_ID =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000002"));
 
     /**
-     * The group ID used by Belay's first release and earlier builds. Those builds cannot apply
-     * commands that mark a server as suspect.
+     * The group ID up to and including Belay's first release. Those versions cannot apply commands
+     * that mark a server as suspect.
      */
     static final RaftGroupId LEGACY_GROUP_ID =
             RaftGroupId.valueOf(UUID.fromString("be1a9000-0000-4000-8000-000000000001"));
@@ -81,9 +81,9 @@ public final class RatisConfig {
                 properties, List.of(settings.directory().resolve("raft").toFile()));
         configureElections(properties, settings);
         configureLog(properties);
-        // If a restarting voter refuses the leader's first connection, the leader still waits for
-        // replies to the snapshot chunks that it has sent. The wait is the product of these two
-        // settings, by default 24 s.
+        // The leader's timeout for snapshot replies is the product of these two settings, 24 s by
+        // default. Shorten it, because the leader waits for the full timeout even if a restarting
+        // voter has refused the connection.
         GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(properties, 4);
         GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(properties, millis(1000));
         RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(properties, true);
@@ -99,7 +99,8 @@ public final class RatisConfig {
 
     /**
      * Uses fixed pools, because the cached pools of Ratis 3.3.0 run only one thread regardless of
-     * their configured size. One request's disk I/O would then block all other requests.
+     * their configured size. With a single thread, one request's disk I/O would block all other
+     * requests.
      */
     private static void configureThreads(RaftProperties properties) {
         RaftServerConfigKeys.ThreadPool.setServerCached(properties, false);
@@ -121,22 +122,23 @@ public final class RatisConfig {
         long maxMillis = settings.electionTimeoutMax().toMillis();
         RaftServerConfigKeys.Rpc.setSleepTime(properties, millis(Math.max(10, maxMillis / 12)));
         RaftServerConfigKeys.Rpc.setRequestTimeout(properties, millis(2 * maxMillis));
-        // A leader steps down after this long without a majority, so that clients try another
-        // voter.
+        // A leader that stepped down after losing its majority waits this long before it starts an
+        // election. A JVM pause longer than this also makes a leader step down.
         RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(
                 properties, millis(2 * maxMillis));
     }
 
     private static void configureLog(RaftProperties properties) {
-        // With this option enabled, Ratis 3.3.0 drops an incoming batch as a duplicate if it starts
-        // at the same index as the batch being written, even if their entries differ. The voter
-        // would then acknowledge entries that it does not have. One failed append would also cause
-        // all other appends to fail.
+        // Keep this option off. With it on, Ratis 3.3.0 drops an incoming batch that starts at the
+        // same index as the batch being written, even if their entries differ. The voter would then
+        // acknowledge entries that it does not have. The option also makes one failed append fail
+        // all other appends.
         RaftServerConfigKeys.Log.setAppendEntriesComposeEnabled(properties, false);
         RaftServerConfigKeys.Log.setSegmentSizeMax(properties, SizeInBytes.valueOf("8MB"));
         RaftServerConfigKeys.Log.setPreallocatedSize(properties, SizeInBytes.valueOf("1MB"));
-        // The leader's backoff for an unreachable voter. The default reaches 7 s, during which a
-        // returning voter receives nothing.
+        // The leader's backoff for an unreachable voter, as pairs of delay and number of attempts.
+        // The default delay grows to 7 s, so a voter that comes back could receive nothing for that
+        // long.
         RaftServerConfigKeys.Log.Appender.setRetryPolicy(
                 properties, "1ms,10, 200ms,10, 500ms,1000000000");
         RaftServerConfigKeys.Log.Appender.setBufferByteLimit(
@@ -146,15 +148,16 @@ public final class RatisConfig {
                 properties, SizeInBytes.valueOf("1MB"));
         RaftServerConfigKeys.Log.setWriteBufferSize(
                 properties, SizeInBytes.valueOf(MAX_COMMAND_BYTES + 2L * ENTRY_OVERHEAD_BYTES));
-        // Entries are cached for followers that are a little behind; the default keeps 200 MB.
+        // Shrink the entry cache, which serves slightly lagging followers, from its default of 200
+        // MB.
         RaftServerConfigKeys.Log.setSegmentCacheNumMax(properties, 2);
         RaftServerConfigKeys.Log.setSegmentCacheSizeMax(properties, SizeInBytes.valueOf("16MB"));
     }
 
     /**
-     * Delays a new voter's first election, so that the leader has time to add it to the group. The
-     * cost is that the cluster stays leaderless for this long if no other voter can win an
-     * election.
+     * Delays the first election of a voter that was removed from the group, so that the leader has
+     * time to add it again. If the voter has already been added and no other voter can win an
+     * election, the cluster has no leader during this delay.
      */
     static void delayFirstElection(RaftProperties properties) {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(properties, millis(10_000));

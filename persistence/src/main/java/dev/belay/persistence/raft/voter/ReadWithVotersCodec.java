@@ -9,27 +9,26 @@ import java.util.Optional;
  * Wraps a query so that the leader also returns its voter configuration, which {@link QuorumRead}
  * needs.
  *
- * <p>A leader that runs the old release 75f8453a rejects a wrapped query as malformed. The caller
- * then repeats the query without the wrapper, and can use the voters from the settings, because
- * that release has static membership.
+ * <p>A leader that runs an old release (commit 75f8453a) rejects a wrapped query as malformed. The
+ * caller then repeats the query without the wrapper, and takes the voters from the local settings.
+ * Those settings are accurate, because the old release cannot add or remove voters.
  */
 final class ReadWithVotersCodec {
     /**
      * The first byte of a wrapped query. A plain query starts with its format version, which is
-     * always lower.
+     * always less than this tag.
      */
     private static final byte QUERY_TAG = 100;
 
     /**
      * The first byte of a wrapped reply. A plain reply starts with its type code, which is always
-     * lower.
+     * less than this tag.
      */
     private static final int REPLY_TAG = 100;
 
     /**
-     * A leader's response.
-     *
-     * @param voters the voter configuration, or empty if the leader's release does not report it
+     * An unwrapped reply.
+     * @param voters empty if the leader's release does not report its voter configuration
      */
     @SuppressWarnings("ArrayRecordComponent")
     record ReplyWithVoters(Optional<VoterConfiguration> voters, byte[] reply) {}

@@ -17,7 +17,10 @@ public final class UnreadableLogException extends IOException {
                 cause);
     }
 
-    /** Translates a Ratis startup failure, if an unreadable log or snapshot caused it. */
+    /**
+     * Wraps a Ratis startup failure that was caused by an unreadable log or snapshot. Returns empty
+     * for any other failure.
+     */
     static Optional<UnreadableLogException> of(JournalSettings settings, Throwable failure) {
         for (var thrown = failure; thrown != null; thrown = thrown.getCause()) {
             var message = String.valueOf(thrown.getMessage());

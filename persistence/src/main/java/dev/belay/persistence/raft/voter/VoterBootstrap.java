@@ -20,8 +20,13 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Brings this node's voter into the Raft group at each start. This class checks that the voter has
- * not lost data (see {@link EmptyVoterCheck}), registers the voter in the journal, and asks the
- * leader to add it to the Raft configuration. Each step is retried until it succeeds.
+ * not lost data, registers the voter in the journal, and waits for the leader to add the voter to
+ * the Raft configuration. Requests to other voters are retried until they succeed.
+ *
+ * <p>A voter has lost data if its directory was emptied (see {@link EmptyVoterCheck}) or rolled
+ * back, for example by restoring a backup. Such a voter must not vote. With static membership, it
+ * can be readmitted and then resyncs: it starts with an empty log and copies the leader's log. With
+ * dynamic membership, the node must rejoin under a new voter ID.
  */
 public final class VoterBootstrap {
     private static final Logger LOG = LoggerFactory.getLogger(VoterBootstrap.class);
@@ -84,8 +89,8 @@ public final class VoterBootstrap {
     }
 
     /**
-     * Starts the voter in a cluster with dynamic membership. Voter IDs are never reused there. If
-     * the directory is empty but the ID is already registered, the data has been lost and the node
+     * Starts the voter in a cluster with dynamic membership, which never reuses a voter ID. If the
+     * directory is empty but the ID is already registered, the data has been lost and the node
      * needs a new ID.
      */
     private void startWithDynamicVoters() {
@@ -193,7 +198,10 @@ public final class VoterBootstrap {
         start();
     }
 
-    /** Starts the voter, unless it has taken part in the journal before ({@code TAKEN}). */
+    /**
+     * Starts the voter with an empty log. An empty log means data loss if the voter has
+     * participated in the journal before. Such a voter starts only if it has been readmitted.
+     */
     private void startWithEmptyLog(Participation participation) {
         if (participation == Participation.PARTICIPATED) {
             onDataLoss.accept(readmitRequiredMessage());
@@ -218,9 +226,8 @@ public final class VoterBootstrap {
     }
 
     /**
-     * Enables voting and registers this voter once the rollback check has passed.
-     *
-     * @param startedEmpty whether the voter started with an empty directory
+     * Waits for the rollback check (see {@link FreshnessCounters}) to pass, then enables voting and
+     * registers this voter.
      */
     private void registerAfterRollbackCheck(boolean startedEmpty) {
         if (settings.hasDynamicVoters()) {
@@ -255,9 +262,10 @@ public final class VoterBootstrap {
     }
 
     /**
-     * Stops voting after a rollback. With static membership, the voter then asks the leader to
-     * readmit it with an empty log. This needs no operator approval, because the old log proves
-     * that this is the real voter and not another node with the same name.
+     * Stops voting because this voter's log was rolled back to an earlier state. With static
+     * membership, the voter then asks the leader to readmit it with an empty log. This readmission
+     * needs no operator approval. The old log already proves that this node is the original voter,
+     * and not another node with the same name.
      */
     private void handleRollback() {
         if (!isRolledBack.compareAndSet(false, true)) {
@@ -345,7 +353,6 @@ public final class VoterBootstrap {
         }
     }
 
-    /** Works like {@link #continueOrRetry}, but stops once a rollback has been detected. */
     private void continueUnlessRolledBack(
             CompletableFuture<byte[]> request, Runnable nextStep, Runnable retry) {
         continueOrRetry(

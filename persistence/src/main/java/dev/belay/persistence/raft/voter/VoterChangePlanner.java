@@ -12,19 +12,19 @@ import java.util.function.Predicate;
  * Plans the next step from the current Raft voters toward the desired voters. The planner is
  * stateless, so a new leader continues wherever the previous leader was interrupted.
  *
- * <p>A step adds at most one voter, and keeps the existing voters in the majority where possible. A
- * new voter cannot take part in elections until the leader has contacted it, so if that leader
- * fails, the existing voters must be able to elect a successor on their own.
+ * <p>A step adds at most one voter, and keeps the existing voters in the majority where possible.
+ * The reason is that a new voter cannot take part in elections until the leader has contacted it.
+ * If the leader fails before then, the existing voters must elect a successor on their own.
  */
 public final class VoterChangePlanner {
     private VoterChangePlanner() {}
 
     /**
      * Returns the voters after the next step, or empty if no step is needed or currently possible.
-     *
+     * For example, no step is possible while another change is in progress.
      * @param desiredVoters the desired voters' addresses, by Raft ID
      * @param isResponsive tests whether a voter is running and has a journal directory. Adding an
-     *     unresponsive voter could make Ratis wait forever.
+     * unresponsive voter could make Ratis wait forever.
      */
     public static Optional<Map<String, String>> nextVoters(
             VoterConfiguration configuration,
@@ -41,8 +41,8 @@ public final class VoterChangePlanner {
         var votersToAdd = new TreeMap<>(desiredVoters);
         votersToAdd.keySet().removeAll(currentVoters.keySet());
         if (!votersToAdd.isEmpty()) {
-            // A sole voter waits until all new voters are ready, because a group of two tolerates
-            // no failure.
+            // A sole voter waits until all new voters are ready. Otherwise the group could be stuck
+            // at two voters, where the failure of either one loses the quorum.
             var readyIds = votersToAdd.keySet().stream().filter(isResponsive).toList();
             if (readyIds.isEmpty()
                     || (currentVoters.size() == 1 && readyIds.size() < votersToAdd.size())) {
@@ -71,7 +71,11 @@ public final class VoterChangePlanner {
                 .toList();
     }
 
-    /** Returns whether another departing voter must stay until the new voter has been added. */
+    /**
+     * Returns whether this step must keep one more of the voters that are to be removed. Two
+     * existing voters must remain, to outnumber the new voter. The group must also keep at least
+     * its current size or its desired size, whichever is smaller.
+     */
     private static boolean mustRetainDepartingVoter(int retainedCount, int currentCount, int desiredCount) {
         return retainedCount < Math.min(2, currentCount)
                 || retainedCount + 1 < Math.min(currentCount, desiredCount);

@@ -13,8 +13,8 @@ import org.apache.ratis.server.RaftConfiguration;
 
 /**
  * The set of Raft voters. Decisions need a majority of them. During a membership change, a majority
- * of the previous voters is needed too, so that every new majority overlaps every earlier majority.
- *
+ * of the previous voters is needed too, so that the previous and the new voters cannot decide
+ * independently.
  * @param logIndex the index of the log entry that established this configuration; higher is newer
  * @param current the voters' addresses, by Raft ID
  * @param previous the addresses of the previous voters, or empty if no change is in progress
@@ -26,7 +26,10 @@ public record VoterConfiguration(
         previous = Map.copyOf(previous);
     }
 
-    /** Returns a configuration with no change in progress. */
+    /**
+     * Returns a configuration with no change in progress. Its log index is -1, because it does not
+     * come from the log.
+     */
     static VoterConfiguration of(Map<String, String> voters) {
         return new VoterConfiguration(-1, voters, Map.of());
     }
@@ -48,7 +51,8 @@ public record VoterConfiguration(
     }
 
     /**
-     * Returns whether the matching voters form a majority. An empty configuration has no majority.
+     * Returns whether the voters whose IDs satisfy the predicate form a majority. An empty
+     * configuration has no majority.
      */
     boolean isMajority(Predicate<String> isCounted) {
         return isMajority(current.keySet(), isCounted)

@@ -11,8 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Manages a voter's directory: its Raft log, its store, and marker files that affect its next
- * start.
+ * Manages a Raft voter's directory, which contains the log, the store (the state built from the
+ * log), and marker files that affect the voter's next start.
  */
 final class VoterDirectory {
     private static final Logger LOG = LoggerFactory.getLogger(VoterDirectory.class);
@@ -25,6 +25,7 @@ final class VoterDirectory {
         freshnessCounters = new FreshnessCounters(directory.resolve("voters-ages"));
     }
 
+    /** Returns the per-voter counters that reveal a rollback of a voter's data. */
     FreshnessCounters freshnessCounters() {
         return freshnessCounters;
     }
@@ -42,8 +43,8 @@ final class VoterDirectory {
     }
 
     /**
-     * Moves a log written by an older Belay version to the directory of the current Raft group ID.
-     * The older version can no longer use the log afterward.
+     * Moves an older Belay version's log into the directory of the current Raft group ID. The older
+     * version cannot use the log afterward.
      */
     void migrateLegacyLog() throws IOException {
         var legacyDirectory = raftDirectory(RatisConfig.LEGACY_GROUP_ID);
@@ -85,12 +86,15 @@ final class VoterDirectory {
         DurableFile.write(ownerFile, id);
     }
 
-    /** Returns whether a rollback was detected and the log has not been discarded yet. */
+    /**
+     * Returns whether a rollback (a restore of this directory from an older copy) has been
+     * detected, and the log has not been discarded yet.
+     */
     boolean wasRolledBack() {
         return Files.exists(rollbackMarker());
     }
 
-    /** Records a rollback durably, because the check might not detect it again after a restart. */
+    /** Records a rollback durably, because it might not be detected again after a restart. */
     void markRolledBack() throws IOException {
         DurableFile.write(rollbackMarker(), "");
     }
@@ -112,7 +116,7 @@ final class VoterDirectory {
     }
 
     /**
-     * Returns whether this voter started with an empty log and is not yet back in the Raft
+     * Returns whether this voter started with an empty log and is waiting to be added to the Raft
      * configuration.
      */
     boolean isResyncing() {
@@ -133,9 +137,9 @@ final class VoterDirectory {
     }
 
     /**
-     * Records that the voter was removed from the Raft configuration although it still has its
-     * data. At the next start, this marker delays the voter's first election so that it has time to
-     * rejoin. Ratis shuts down a non-member that starts an election.
+     * Records that a voter with intact data was removed from the Raft configuration. Ratis shuts
+     * down a removed voter that starts an election. At the next start, this marker delays the
+     * voter's first election, so that the voter can rejoin first.
      */
     void markRemoved() {
         try {

@@ -22,8 +22,8 @@ final class VoterMonitor {
 
     /**
      * The disk counts as stalled if the same entry stays unflushed for this many consecutive polls
-     * (at least 1.5 s). The limit is a count instead of a timeout, because the whole process may
-     * have been paused.
+     * (at least 1.5 s). The limit is in polls rather than time, so that a pause of the whole
+     * process is not mistaken for a disk stall.
      */
     private static final int MAX_STALLED_POLLS = 4;
 
@@ -43,7 +43,10 @@ final class VoterMonitor {
 
     private volatile boolean diskStalled;
 
-    /** The commit index at the second-to-last poll. */
+    /**
+     * The commit index at the poll before the latest one. A follower whose log has reached this
+     * index counts as caught up.
+     */
     private volatile long previousCommitIndex;
 
     VoterMonitor(JournalSettings settings, JournalDiskSpace diskSpace, RaftServer server) {
@@ -67,16 +70,17 @@ final class VoterMonitor {
             reconnector.poll();
             checkLeaderReady(division);
         } catch (IOException _) {
-            // The group is closed, which VoterPeer.isAlive() reports.
+            // The Raft group is closed. VoterPeer.isAlive() reports this failure.
         }
         diskSpace.warnIfLow();
     }
 
     /**
      * Transfers leadership if the disk is stalled. Ratis 3.3.0 commits only entries that are on the
-     * leader's own disk, so a stalled leader blocks all writes. If the healthy followers do not
-     * form a majority, this voter stays leader, because it can still serve lease renewals, which
-     * write nothing.
+     * leader's own disk, so a stalled leader blocks all writes.
+     *
+     * <p>The transfer happens only if the healthy followers form a majority. Otherwise this voter
+     * stays leader and keeps serving lease renewals, which need no disk writes.
      */
     private void checkDisk(RaftServer.Division division) throws IOException {
         long previousFlushedIndex = flushedIndex;
@@ -115,7 +119,7 @@ final class VoterMonitor {
 
     /**
      * Returns the voting followers that responded recently and have the entry on disk. The result
-     * is empty unless this voter is a ready leader.
+     * is empty unless this voter is the leader and has committed its first entry.
      */
     private Set<String> followersWithEntry(long index) {
         try {
@@ -160,8 +164,8 @@ final class VoterMonitor {
 
     /**
      * Forces an election if a new leader cannot commit its first entry, because all writes wait for
-     * that entry. This happens when a connection drops before the followers' replies arrive: Ratis
-     * 3.3.0 then neither resends the entry nor steps down.
+     * that entry. A leader gets stuck this way when a connection drops before the followers'
+     * replies arrive. Ratis 3.3.0 then neither resends the entry nor steps down.
      */
     private void checkLeaderReady(RaftServer.Division division) {
         long term = division.getInfo().getCurrentTerm();

@@ -20,7 +20,12 @@ import org.apache.ratis.server.storage.RaftStorage;
 import org.apache.ratis.util.ExitUtils;
 import org.jspecify.annotations.Nullable;
 
-/** This node's Raft server, with its log, elections and state machine. */
+/**
+ * This node's Raft server, with its log, elections and state machine. The voter must not vote if it
+ * has lost entries that it acknowledged. A voter that is readmitted after such a loss, or that
+ * joins an existing cluster, <em>resyncs</em>: it starts with an empty log and waits for the leader
+ * to add it.
+ */
 public final class VoterPeer implements AutoCloseable {
     private final JournalSettings settings;
     private final VoterDirectory directory;
@@ -29,6 +34,10 @@ public final class VoterPeer implements AutoCloseable {
     private final JournalStateMachine stateMachine;
     private volatile @Nullable RaftServer server;
     private volatile @Nullable VoterMonitor monitor;
+    /**
+     * Non-null while the first election is delayed. The delay applies to a voter that was removed
+     * from the configuration before it restarted.
+     */
     private volatile @Nullable RaftProperties delayedElectionProperties;
     private volatile boolean hasLocalGroup;
     private boolean isClosed;
@@ -44,8 +53,8 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Creates the peer, and opens it if there is enough disk space. Otherwise the caller must call
-     * {@link #open} later.
+     * Creates the peer and opens it. If disk space is low, the peer is returned unopened, and the
+     * caller must call {@link #open} later.
      */
     public static VoterPeer start(JournalSettings settings, JournalStateMachine.Listener listener)
             throws IOException {
@@ -118,8 +127,8 @@ public final class VoterPeer implements AutoCloseable {
         server = newServer;
         hasLocalGroup = hasLog;
         if (hasLog && settings.hasDynamicVoters() && isInConfiguration(newServer)) {
-            // The voter was added, but the previous process may have exited before clearing the
-            // marker.
+            // The leader has added this voter, but the previous process may have exited before
+            // clearing the resync marker.
             directory.clearResyncMarker();
         }
     }
@@ -150,7 +159,7 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Returns the initial Raft group. For a resyncing voter the group has no members, so the voter
+     * Returns the group to start with. For a resyncing voter the group is empty, so that the voter
      * does not vote until the leader adds it.
      */
     private RaftGroup initialGroup(boolean resync) {
@@ -176,8 +185,8 @@ public final class VoterPeer implements AutoCloseable {
      */
     void joinWithEmptyLog(boolean resync) throws IOException {
         if (resync) {
-            // Write the marker before creating the log, or a restart in between would let the voter
-            // vote.
+            // Write the marker before creating the log. A voter that restarted with a log but no
+            // marker would be allowed to vote.
             directory.markResyncing();
         }
         var openServer = server();
@@ -193,25 +202,27 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Records on disk that the voter is resyncing, that is, rebuilding its log from the leader. A
-     * restart then continues the resync.
+     * Records on disk that the voter is resyncing, so that the resync continues after a restart.
      */
     void markResyncing() throws IOException {
         directory.markResyncing();
     }
 
-    /** Lets this voter participate, once its log is known to be complete. */
+    /** Lets this voter vote. Call this only when its log is known to be complete. */
     public void enableVoting() {
         votingPermit.grant();
     }
 
-    /** Stops this voter from participating, including after a restart. */
+    /** Stops this voter from voting, even after a restart. */
     void disableVotingAfterRollback() throws IOException {
         votingPermit.revoke();
         directory.markRolledBack();
     }
 
-    /** Returns whether this voter has a log that has not passed the rollback check. */
+    /**
+     * Returns whether this voter has a log that has yet to pass the check by {@code
+     * VoterRollbackDetector}.
+     */
     public boolean isLogUnverified() {
         return hasLocalGroup && !votingPermit.isGranted();
     }
@@ -229,6 +240,7 @@ public final class VoterPeer implements AutoCloseable {
         directory.markLogObsolete();
     }
 
+    /** Returns the counters that voters compare to detect a rolled-back log. */
     FreshnessCounters freshnessCounters() {
         return directory.freshnessCounters();
     }
@@ -241,6 +253,10 @@ public final class VoterPeer implements AutoCloseable {
         return directory.isResyncing();
     }
 
+    /**
+     * Returns whether the Raft group and its log exist on this node. The leader may not have added
+     * this voter yet.
+     */
     public boolean hasLocalGroup() {
         return hasLocalGroup;
     }
@@ -303,7 +319,6 @@ public final class VoterPeer implements AutoCloseable {
         }
     }
 
-    /** Returns the local Raft configuration. */
     public VoterConfiguration configuration() throws IOException {
         return VoterConfiguration.of(server().getDivision(RatisConfig.GROUP_ID).getRaftConf());
     }
@@ -313,8 +328,8 @@ public final class VoterPeer implements AutoCloseable {
     }
 
     /**
-     * Returns the established voters. While a configuration change is in progress, the voters that
-     * it adds are excluded, because they do not count toward the previous configuration's majority.
+     * Returns the IDs of the voters. A voter that is still being added is omitted, because it does
+     * not count toward a majority in the old configuration.
      */
     static List<String> voterIds(RaftServer.Division division) {
         var config = division.getRaftConf();
@@ -331,7 +346,6 @@ public final class VoterPeer implements AutoCloseable {
         return currentMonitor == null ? Set.of() : currentMonitor.leaderCandidates();
     }
 
-    /** See {@link LeadershipTransfer}. */
     public CompletableFuture<Void> transferLeadership(RaftPeerId to, Duration timeout) {
         try {
             return new LeadershipTransfer(server()).transferTo(to, timeout);

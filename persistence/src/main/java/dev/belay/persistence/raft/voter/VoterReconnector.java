@@ -20,13 +20,19 @@ import org.apache.ratis.server.RaftServer;
  * two minutes apart, so the rebooted voter could wait that long for the leader.
  */
 final class VoterReconnector {
-    /** Longer than a follower may take to acknowledge snapshot chunks. See {@link RatisConfig}. */
+    /**
+     * Must exceed the time that {@link RatisConfig} gives a follower to acknowledge snapshot
+     * chunks.
+     */
     private static final Duration NO_RESPONSE_TIMEOUT = Duration.ofSeconds(5);
 
     private final RaftServer server;
     private final Set<RaftPeerId> reconnectingVoters = ConcurrentHashMap.newKeySet();
 
-    /** Empty until the first poll, so that the time before the voter started does not count. */
+    /**
+     * Empty until the first poll. Otherwise the time before the local voter started would count as
+     * time without a leader.
+     */
     private Optional<TimeMark> leaderLastSeen = Optional.empty();
 
     VoterReconnector(RaftServer server) {
@@ -61,9 +67,9 @@ final class VoterReconnector {
     }
 
     /**
-     * Reconnects to a voter. Closing the old connection takes seconds, and Ratis keeps using it
-     * until then. The wait before the next reconnect therefore starts only once the old connection
-     * is closed.
+     * Makes Ratis reconnect to a voter by reporting a connection error. Closing the old connection
+     * takes seconds, and Ratis keeps using it meanwhile. The wait before the next reconnect starts
+     * after the close, so that the new connection gets the full timeout.
      */
     private void reconnect(RaftPeerId voter) {
         if (reconnectingVoters.add(voter)) {

@@ -38,9 +38,9 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
  * Handles the reads and writes that a voter receives from the local node or from other nodes. The
  * static methods encode these requests.
  *
- * <p>Every request is sent as a Ratis "stale read", because any voter accepts that request type. A
- * native Ratis write to a follower would close the connection and fail all requests on it. This
- * class returns an ordinary redirect response instead.
+ * <p>Every request, even a write, is sent as a Ratis "stale read", because any voter accepts that
+ * request type. A follower can then respond to a write with a redirect. A native Ratis write to a
+ * follower would close the connection and fail all requests on it.
  */
 public final class VoterRequestHandler {
     private static final byte READ = 1;
@@ -64,12 +64,12 @@ public final class VoterRequestHandler {
 
     /**
      * Creates a handler.
-     *
      * @param localQuery runs a query against this voter's copy of the journal
      * @param appliedIndex supplies the index of the last entry in that copy
      * @param isInactive whether this voter must not count toward a majority, because it may have
-     *     lost data
-     * @param freshnessCounters the counters with which voters detect rollbacks
+     * lost data
+     * @param freshnessCounters the highest counter value that each voter has reported. A counter
+     * only grows, so a lower value reveals that the voter's data was rolled back.
      */
     VoterRequestHandler(
             RaftServer server,
@@ -100,12 +100,10 @@ public final class VoterRequestHandler {
         return encodeRequest(LOG_STATE, query);
     }
 
-    /** Encodes a request to add the given voter to the Raft configuration. */
     static byte[] encodeAddVoter(String voter, String address) {
         return encodeRequest(ADD_VOTER, new WireWriter().text(voter).text(address).toBytes());
     }
 
-    /** Encodes a request to remove the given voter from the Raft configuration. */
     public static byte[] encodeRemoveVoter(String voter) {
         return encodeRequest(REMOVE_VOTER, new WireWriter().text(voter).toBytes());
     }
@@ -131,7 +129,6 @@ public final class VoterRequestHandler {
                 : ByteString.EMPTY;
     }
 
-    /** Encodes a voter's report of its age counter. See {@link FreshnessCounters}. */
     static byte[] encodeFreshnessCounterReport(String voter, long counter) {
         return encodeRequest(FRESHNESS_COUNTER, new WireWriter().text(voter).i64(counter).toBytes());
     }
@@ -184,9 +181,11 @@ public final class VoterRequestHandler {
     }
 
     /**
-     * Serves a quorum read. The leader term is read before the query runs, so the result includes
-     * everything that this leader has acknowledged. The term comes from the leader state, because a
-     * leader that is stepping down may already have a newer current term.
+     * Serves this voter's part of a {@link QuorumRead}.
+     *
+     * <p>Leadership is checked before the query runs, so a leader's result includes every write
+     * that it has acknowledged. The check uses the term in which this voter became leader, because
+     * a leader that is stepping down may already have a newer current term.
      */
     private VoterResponse onRead(byte[] query) {
         long term = leaderTerm();
@@ -265,8 +264,8 @@ public final class VoterRequestHandler {
     }
 
     /**
-     * Submits a command. A leader validates it first, because an undecodable entry would make the
-     * voters exit.
+     * Submits a command. A leader first validates the command, because a log entry that cannot be
+     * decoded would make the voters exit.
      */
     private CompletableFuture<VoterResponse> onWrite(ByteString command) {
         if (division().getInfo().isLeader()) {
@@ -343,7 +342,7 @@ public final class VoterRequestHandler {
 
     /**
      * Submits a configuration change. An unchanged configuration is submitted too, because only the
-     * leader can tell whether it is committed.
+     * leader can confirm that it is committed.
      */
     private CompletableFuture<VoterResponse> changeConfiguration(List<RaftPeer> from, List<RaftPeer> to) {
         var request =

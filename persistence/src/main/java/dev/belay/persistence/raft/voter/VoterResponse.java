@@ -8,18 +8,20 @@ import dev.belay.persistence.raft.codec.WireWriter;
 @SuppressWarnings("ArrayRecordComponent")
 public sealed interface VoterResponse {
     /**
-     * The response to a {@link QuorumRead}. Only a leader that has applied all earlier commits runs
-     * the query.
-     *
+     * The response to a {@link QuorumRead}. A voter runs the query only if it is the leader and has
+     * applied all earlier commits.
      * @param term the latest term that the voter has seen
      * @param leaderTerm the term in which the voter ran the query as leader, or 0 if it did not run
-     *     the query
+     * the query
      * @param leader the ID of the leader known to the voter, or empty
      * @param reply the query result, if the voter ran the query
      */
     record Read(long term, long leaderTerm, String leader, byte[] reply) implements VoterResponse {}
 
-    /** The result of a write that a majority has stored. */
+    /**
+     * The result of a write that a majority has stored, or the leader's rejection of a malformed
+     * command.
+     */
     record Applied(byte[] reply) implements VoterResponse {}
 
     /**
@@ -36,9 +38,8 @@ public sealed interface VoterResponse {
     record LocalRead(byte[] reply) implements VoterResponse {}
 
     /**
-     * The response to an {@link EmptyVoterCheck}, in which a voter asks whether it has participated
-     * before.
-     *
+     * The response to an {@link EmptyVoterCheck}, in which a voter without data asks whether it has
+     * been a member before.
      * @param appliedIndex the last Raft entry that the responder has applied
      * @param lastLogIndex the last entry in the responder's log, or -1 if it has never stored any
      * @param reply the asking voter's registration, as stored by the responder
@@ -46,8 +47,9 @@ public sealed interface VoterResponse {
     record LogState(long appliedIndex, long lastLogIndex, byte[] reply) implements VoterResponse {}
 
     /**
-     * The response to a rollback check. It holds the counter previously recorded for the asking
-     * voter (see {@link FreshnessCounters}).
+     * The last freshness counter that the responder recorded for the asking voter. The counter
+     * grows while a voter runs and never decreases. If the asking voter's own value is lower, its
+     * data has been rolled back (see {@link FreshnessCounters}).
      */
     record FreshnessCounter(long recordedCounter) implements VoterResponse {}
 

@@ -15,23 +15,27 @@ import org.slf4j.LoggerFactory;
  * machine snapshot. The log then looks intact but lacks entries that the voter has acknowledged.
  * Those entries would be lost if the voter helped to elect a leader that also lacks them.
  *
- * <p>A participating voter periodically increments a counter, its <em>age</em>, and reports it to
- * the other voters ({@link FreshnessCounters}). After a rollback, its age is lower than the value that they
- * have recorded. A starting voter therefore participates only after a majority, including itself,
- * has checked its age. The wait costs no availability, because Raft needs a majority anyway. A
- * rollback goes undetected if it only undoes changes made after the last report to that majority.
+ * <p>Each voter periodically increments its rollback counter (the "age counter" in log messages),
+ * and the other voters record the new value ({@link FreshnessCounters}). After a rollback, the
+ * voter's counter is lower than the recorded value. A member that restarts with an existing log
+ * takes part in Raft only after it has compared its counter with the records of a majority. The
+ * voter itself counts toward that majority. Raft cannot make progress without a majority anyway.
+ *
+ * <p>A short rollback can go undetected. That happens if no responding voter has recorded a higher
+ * value than the restored counter.
  */
 final class VoterRollbackDetector {
     private static final Logger LOG = LoggerFactory.getLogger(VoterRollbackDetector.class);
 
-    /** Each increment costs a disk write on every voter. */
+    /** This interval is long because each increment costs a disk write on every voter. */
     static final Duration COUNTER_INCREMENT_INTERVAL = Duration.ofSeconds(30);
 
     private static final Duration RETRY_DELAY = Duration.ofMillis(100);
 
     /**
-     * Added to the recorded age when a voter starts over, because an unreachable voter may have
-     * recorded a slightly higher age.
+     * A voter with an empty directory takes its counter from the other voters' records, and adds
+     * this margin. An unreachable voter may have recorded a slightly higher value. Without the
+     * margin, that value would later look like a rollback.
      */
     private static final long NEW_VOTER_COUNTER_MARGIN = 1000;
 
@@ -48,9 +52,8 @@ final class VoterRollbackDetector {
 
     /**
      * Creates a detector.
-     *
-     * @param startedEmpty whether the voter may start with an empty directory. It then takes its age from
-     *     the other voters' records.
+     * @param startedEmpty whether the voter has legitimately started with an empty log. It then
+     * takes its counter from the other voters' records.
      * @param onRollback called, possibly more than once, when a rollback is detected
      */
     VoterRollbackDetector(
@@ -69,10 +72,9 @@ final class VoterRollbackDetector {
     }
 
     /**
-     * Starts the check. The periodic increments begin only after the check passes, because a
-     * rolled-back voter could otherwise catch up with its recorded age while waiting for responses.
-     * They continue until the client closes.
-     *
+     * Starts the rollback check. After the check passes, the counter is incremented periodically
+     * until the client closes. The increments must not begin earlier, because a rolled-back counter
+     * could then catch up with the recorded value before the responses arrive.
      * @return a future that completes when a majority has responded and no rollback was detected
      */
     CompletableFuture<Void> start() {
@@ -82,8 +84,8 @@ final class VoterRollbackDetector {
     }
 
     /**
-     * Contacts each voter that has not been contacted yet. With dynamic membership, new voters can
-     * appear at any time.
+     * Contacts the voters that have not been contacted yet. This must be called repeatedly, because
+     * dynamic membership can add voters at any time.
      */
     private void contactNewVoters() {
         client.otherVoters().stream().filter(contactedVoters::add).forEach(this::sendCounterWithRetry);
@@ -96,7 +98,8 @@ final class VoterRollbackDetector {
         client.schedule(COUNTER_INCREMENT_INTERVAL, this::incrementAndReportCounter);
         try {
             counters.advanceTo(localVoterId, counters.get(localVoterId) + 1);
-            // Voters that have never responded are still covered by the retry loop.
+            // Skip voters that have never responded, because sendCounterWithRetry keeps contacting
+            // them.
             for (var peer : client.otherVoters()) {
                 if (respondingVoters.contains(peer)) {
                     sendCounter(peer, counters.get(localVoterId));
@@ -137,8 +140,8 @@ final class VoterRollbackDetector {
     }
 
     /**
-     * Sends the age. With dynamic membership, first fetches the peer's voter configuration, which
-     * may be newer.
+     * Sends the counter. With dynamic membership, first fetches the peer's voter configuration,
+     * which may be newer.
      */
     private CompletableFuture<Void> sendCounter(RaftPeerId peer, long counter) {
         return (hasDynamicVoters
@@ -150,7 +153,8 @@ final class VoterRollbackDetector {
 
     private void onResponse(RaftPeerId peer, long recordedCounter) {
         try {
-            // Compare with the current age, because responses can arrive out of order.
+            // Compare with the current counter rather than the value that was sent, because
+            // responses can arrive out of order.
             long counter = counters.get(localVoterId);
             if (recordedCounter > counter && !startedEmpty) {
                 LOG.error(

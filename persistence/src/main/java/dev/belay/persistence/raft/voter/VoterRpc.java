@@ -33,8 +33,10 @@ import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Wraps the gRPC transport of Ratis, so that requests pass through {@link DurableAppends} and
- * {@link VotingPermit}. Ratis instantiates this class by name.
+ * Wraps the gRPC transport of Ratis to add two safeguards. {@link DurableAppends} acknowledges
+ * entries only once they are on disk. {@link VotingPermit} keeps a voter out of Raft until the
+ * voter has verified that its data was not rolled back, for example from a backup. Ratis
+ * instantiates this class by name.
  */
 final class VoterRpc implements RpcType {
     @Override
@@ -98,7 +100,6 @@ final class VoterRpc implements RpcType {
             return VoterRpc.this;
         }
 
-        /** Blocks outgoing vote requests unless this voter is permitted to participate. */
         private RaftServerRpc requirePermitForVoteRequests(GrpcServicesImpl grpcServices) {
             return proxy(
                     RaftServerRpc.class,
@@ -111,9 +112,8 @@ final class VoterRpc implements RpcType {
         }
 
         /**
-         * Avoids a busy loop. While it has no connection to a follower, the default appender of
-         * Ratis 3.3.0 spins until the next heartbeat is due. The leader would therefore saturate a
-         * CPU during a failover.
+         * Avoids a busy loop. The default appender of Ratis 3.3.0 spins between heartbeats while
+         * its follower is disconnected, so the leader would saturate a CPU during a failover.
          */
         private final class Appender extends GrpcLogAppender {
             private Appender(
@@ -179,9 +179,11 @@ final class VoterRpc implements RpcType {
 
     /**
      * Limits the commit index to the entries that are known to match the leader's log. If a request
-     * has no previous-log field, only the entries in the request are known to match. Ratis 3.3.0
-     * also commits the next local entry, which the leader may not have. The voter would then reject
-     * the leader's entry at that index forever.
+     * has no previous-log field, only the entries in the request are known to match.
+     *
+     * <p>Without this limit, Ratis 3.3.0 would also commit the next local entry, which might not be
+     * in the leader's log. A committed entry cannot be replaced, so the voter would reject the
+     * leader's entry at that index forever.
      */
     private static AppendEntriesRequestProto capLeaderCommit(AppendEntriesRequestProto request) {
         if (request.hasPreviousLog()) {
@@ -226,9 +228,9 @@ final class VoterRpc implements RpcType {
         }
 
         /**
-         * Checks the recipient, because Ratis 3.3.0 checks only the group. When a node is assigned
-         * a new voter ID, its old voter may still be listening on the same address, and must not
-         * respond to requests for the new ID.
+         * Returns whether the request is addressed to a different voter ID. Ratis 3.3.0 checks only
+         * the Raft group. After a node gets a new voter ID, its old voter may still be listening on
+         * the same address. The old voter must not respond to requests for the new ID.
          */
         private boolean isForAnotherVoter(@Nullable Object request) {
             var recipient =
@@ -247,7 +249,8 @@ final class VoterRpc implements RpcType {
 
         private CompletableFuture<AppendEntriesReplyProto> appendDurably(AppendEntriesRequestProto request)
                 throws IOException {
-            // A request without entries is a heartbeat, and acknowledges nothing.
+            // A request without entries is a heartbeat. Its reply acknowledges no entries, so it
+            // need not wait for the disk.
             return request.getEntriesCount() == 0
                     ? server.appendEntriesAsync(request)
                     : appends.append(

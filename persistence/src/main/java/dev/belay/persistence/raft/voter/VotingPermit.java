@@ -2,8 +2,8 @@ package dev.belay.persistence.raft.voter;
 
 /**
  * Controls whether this voter may vote, start elections, acknowledge entries and report the
- * contents of its journal copy. A voter that starts with an existing log gets the permit only after
- * {@link VoterRollbackDetector} has ruled out a rollback.
+ * contents of its log. A voter that starts with an existing log gets the permit only after {@link
+ * VoterRollbackDetector} has confirmed that the log was not rolled back.
  */
 final class VotingPermit {
     private volatile boolean granted;
@@ -21,7 +21,6 @@ final class VotingPermit {
         granted = !revoked;
     }
 
-    /** Revokes the permit permanently. */
     synchronized void revoke() {
         revoked = true;
         granted = false;

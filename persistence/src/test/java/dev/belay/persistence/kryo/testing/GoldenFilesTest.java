@@ -11,6 +11,10 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+/**
+ * A golden file holds a serialized sample for one serializer manifest, such as {@code
+ * test.Event/1}. The last argument of {@code check} is whether to write missing files.
+ */
 class GoldenFilesTest {
     record EventV1(String name) {}
 

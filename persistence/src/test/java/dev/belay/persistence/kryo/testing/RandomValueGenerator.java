@@ -53,11 +53,10 @@ public final class RandomValueGenerator {
 
     /**
      * Creates a generator for messages.
-     *
      * @param actorRef the value of every actor reference
      * @param typeVariableCandidates the types to substitute for type variables
-     * @param subtypeFilter selects which subtypes of a sealed interface are generated, so that
-     *     subtypes that are never serialized can be excluded
+     * @param subtypeFilter selects the subtypes of sealed interfaces to generate; use it to exclude
+     * types that are never serialized
      */
     public RandomValueGenerator(
             Random random,
@@ -177,7 +176,6 @@ public final class RandomValueGenerator {
         }
     }
 
-    /** Generates a record, retrying if its constructor rejects the random arguments. */
     private Object generateRecord(Class<?> type) {
         var components =
                 componentTypes.computeIfAbsent(
@@ -193,7 +191,7 @@ public final class RandomValueGenerator {
             try {
                 return recordTransform.apply(constructor.newInstance(values));
             } catch (InvocationTargetException _) {
-                // Retry with other arguments.
+                // The constructor rejected the random arguments, so try others.
             } catch (ReflectiveOperationException e) {
                 throw new IllegalArgumentException("Cannot instantiate " + type, e);
             }

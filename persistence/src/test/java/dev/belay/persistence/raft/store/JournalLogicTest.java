@@ -74,6 +74,7 @@ class JournalLogicTest {
                 .sequenceNr();
     }
 
+    /** Reads the history, which is the combined event stream of the entities. */
     private List<HistoryEntry> history(long from, int maxEvents, int maxBytes) {
         return ((JournalReply.History) logic.query(new Query.History(from, maxEvents, maxBytes)))
                 .entries();
@@ -170,7 +171,8 @@ class JournalLogicTest {
             var refusal = apply(requestId, guardedAppend);
             assertThat(refusal).isInstanceOf(JournalReply.GuardRefused.class);
             append("server|alpha", 1, 1, admitGuard(1));
-            // The entity has received a rejection, so a delayed duplicate must not store the event.
+            // A delayed duplicate must be refused too, because the entity has already received a
+            // refusal. A new request would pass the guard now.
             assertThat(apply(requestId, guardedAppend)).isEqualTo(refusal);
             assertThat(highestSequenceNr("vm|a")).isZero();
         }
@@ -208,7 +210,7 @@ class JournalLogicTest {
             assertThat(logic.clusterVersion()).isEqualTo(2);
         }
 
-        /** Other voters may support the command, so skipping it would make this voter diverge. */
+        /** If this voter skipped a command that other voters apply, their states would diverge. */
         @Test
         void throwsInsteadOfSkippingUnknownCommand() {
             append("vm|a", 1, 1);
@@ -230,9 +232,11 @@ class JournalLogicTest {
     }
 
     /**
-     * Tests the preconditions that events carry. Each guard refers to an incarnation (generation
-     * number) of a server, and either changes its status or gives it a run right, the permission to
-     * run a VM.
+     * Tests guards, which the journal evaluates together with an append. The {@code Grants} guard
+     * checks that a server is allowed to start VMs. The other guards change a server's status.
+     *
+     * <p>Each guard names a server's incarnation, a number that increases each time the server is
+     * admitted to the cluster. The verdict {@code DOUBTED} denies a lease to a suspect server.
      */
     @Nested
     class Guards {
@@ -323,7 +327,10 @@ class JournalLogicTest {
         }
     }
 
-    /** Tests when a node gets permission to create a new Pekko cluster. */
+    /**
+     * Tests when a node gets permission to create a new Pekko cluster. A run ID identifies one
+     * start of a node's process.
+     */
     @Nested
     class FoundingPermission {
         private final UUID runIdA = UUID.randomUUID();

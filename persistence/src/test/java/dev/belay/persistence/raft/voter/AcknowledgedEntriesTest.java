@@ -154,9 +154,9 @@ class AcknowledgedEntriesTest {
     }
 
     /**
-     * Before Ratis processes an append on a candidate, it waits for the candidate's election to
-     * end. If a vote request for a newer term arrives during that wait, the voter must not both
-     * grant the vote and acknowledge the entry.
+     * A candidate in Ratis delays an incoming append until its own election has ended. Meanwhile,
+     * another voter may request a vote for a newer term. If the candidate grants that vote, the
+     * append is from an outdated term and must not be acknowledged.
      */
     @Test
     void doesNotAcknowledgeEntryAfterVotingInNewerTerm() throws Exception {
@@ -178,8 +178,8 @@ class AcknowledgedEntriesTest {
     }
 
     /**
-     * Only this voter received the first leader's entry. The second leader has committed a
-     * different entry at that index.
+     * Only "c" received the entry from leader "a". Leader "b" has committed a different entry at
+     * that index.
      */
     @Test
     void heartbeatDoesNotCommitEntryThatLeaderLacks() throws Exception {
@@ -192,7 +192,7 @@ class AcknowledgedEntriesTest {
         assertThat(raftLog.getTermIndex(0).getTerm()).isEqualTo(2);
     }
 
-    /** The second leader shares entry 0 with this voter, but has committed a different entry 1. */
+    /** Leader "b" shares entry 0 with "c", but has committed a different entry 1. */
     @Test
     void appendDoesNotCommitEntryBeyondItsBatch() throws Exception {
         awaitSuccess(sendAppend("a", 1, 0, SMALL_ENTRY_BYTES, SMALL_ENTRY_BYTES));

@@ -22,6 +22,10 @@ import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.server.RaftServer;
 import org.junit.jupiter.api.Test;
 
+/**
+ * Tests that a follower acknowledges log entries only after they are flushed. A "reply" comes from
+ * the local Ratis server, and a "response" is what the leader then receives.
+ */
 class DurableAppendsTest {
     private static final long TERM = 3;
 
@@ -191,7 +195,10 @@ class DurableAppendsTest {
                 });
     }
 
-    /** Ratis drops its queued writes when it installs a snapshot. */
+    /**
+     * Ratis drops its queued writes when it installs a snapshot. The appends that wait for those
+     * writes must fail, or they would wait forever.
+     */
     @Test
     void pendingAppendsFailWhenSnapshotIsInstalled() throws Exception {
         var droppedAppend = append(new CompletableFuture<>());
@@ -245,7 +252,10 @@ class DurableAppendsTest {
         assertFails(droppedAppend, "snapshot");
     }
 
-    /** A leader may omit the previous entry when it sends entries that follow a snapshot. */
+    /**
+     * After a snapshot, a leader's request might omit the preceding log entry. Even then, the
+     * commit index must not exceed the last entry in the request.
+     */
     @Test
     void capsCommitIndexWhenRequestHasNoPreviousEntry() throws Exception {
         var forwardedCommitIndex = new AtomicLong();

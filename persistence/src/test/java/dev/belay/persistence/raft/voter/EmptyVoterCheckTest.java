@@ -11,9 +11,13 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /**
- * Tests how a Raft voter with an empty directory uses its peers' reports to decide whether it has
- * taken part in the journal before ({@code TAKEN}). A partial report comes from a peer that has not
- * applied its whole log yet.
+ * A Raft voter with an empty directory asks its peers whether it has participated in the group
+ * before. If it has, then it has lost its data, and an operator must readmit it. These tests cover
+ * how the voter decides from the peers' reports. A report is partial if the peer has not applied
+ * its whole log yet.
+ *
+ * <p>The arguments of {@code decide} are the group size, the reports, and whether the wait for
+ * reports has timed out.
  */
 class EmptyVoterCheckTest {
     private static final PeerReport EMPTY_LOG =

@@ -20,7 +20,11 @@ class RaftFileSyncTest {
         return Files.readAttributes(file, BasicFileAttributes.class).fileKey();
     }
 
-    /** Syncing is not enough after a failed flush, because the kernel marks the pages as clean. */
+    /**
+     * After a failed fsync, the kernel marks the unwritten pages as clean, so another fsync would
+     * skip them. The log segment must be rewritten instead, through a temporary copy with the
+     * prefix {@code again_}. The test detects a rewrite by a change of the file key (inode).
+     */
     @Test
     void rewritesOnlyOpenSegment() throws IOException {
         var openSegment = writeFile("log_inprogress_7", "entries");

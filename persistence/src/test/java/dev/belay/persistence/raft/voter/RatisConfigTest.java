@@ -14,7 +14,6 @@ import org.apache.ratis.util.ConcurrentUtils;
 import org.junit.jupiter.api.Test;
 
 class RatisConfigTest {
-    /** Creates the pools in the same way as Ratis. */
     @Test
     void threadPoolsServeConcurrentRequests() throws Exception {
         var properties =
@@ -33,7 +32,10 @@ class RatisConfigTest {
                 GrpcConfigKeys.Server.asyncRequestThreadPoolSize(properties));
     }
 
-    /** The tasks meet at a barrier, so they finish only if each has its own thread. */
+    /**
+     * Creates a pool as Ratis does. The tasks meet at a barrier, so they finish only if each has
+     * its own thread.
+     */
     private static void assertRunsConcurrently(int taskCount, boolean cached, int poolSize)
             throws Exception {
         var barrier = new CyclicBarrier(taskCount);

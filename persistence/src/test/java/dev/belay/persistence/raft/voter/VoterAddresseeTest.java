@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 class VoterAddresseeTest {
     private static final RaftPeerId LOCAL_ID = RaftPeerId.valueOf("c.3");
 
+    /** Ratis calls a request's recipient its "reply ID". */
     private static AppendEntriesRequestProto heartbeatFor(RaftPeerId voter) {
         return AppendEntriesRequestProto.newBuilder()
                 .setServerRequest(RaftRpcRequestProto.newBuilder().setReplyId(voter.toByteString()))

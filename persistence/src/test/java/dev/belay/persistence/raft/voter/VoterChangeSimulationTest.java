@@ -282,7 +282,8 @@ class VoterChangeSimulationTest {
     private void tryCommit(Voter leader) {
         for (int length = leader.log.size(); length > leader.committedLength; length--) {
             int requiredLength = length;
-            // Only an entry from the leader's own term commits the entries before it.
+            // A leader counts acknowledgments only for entries of its own term. Committing such an
+            // entry also commits all earlier entries.
             if (leader.log.get(length - 1).term() == leader.leaderTerm
                     && leader.configuration()
                             .isMajority(id ->

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
  * VoterChangePlanner}.
  */
 class VoterConfigurationTest {
+    /** Voter IDs. The optional numeric suffix has no effect on these tests. */
     private static final List<String> IDS = List.of("a", "b", "c.2", "d.3", "e.4", "f.5");
 
     @Test
@@ -47,7 +48,9 @@ class VoterConfigurationTest {
     }
 
     /**
-     * An older release passes the wrapped query directly to {@link QueryCodec}, as this test does.
+     * {@link ReadWithVotersCodec} requests the voter list by wrapping a query. This test imitates
+     * an older release, which does not recognize the wrapper and passes it directly to {@link
+     * QueryCodec}.
      */
     @Test
     void olderReleaseRejectsWrappedQueryAndReportsNoVoters() {
@@ -63,8 +66,8 @@ class VoterConfigurationTest {
     }
 
     /**
-     * Tries every combination of initial and desired voters. Any minority of the initial voters may
-     * be dead, provided that they are being removed.
+     * Tries every combination of initial and desired voters. Some of the voters that are to be
+     * removed may be dead, as long as a majority of the initial voters is alive.
      */
     @Test
     void plannerReachesDesiredVotersInSafeSteps() {
