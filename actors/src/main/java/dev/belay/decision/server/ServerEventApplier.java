@@ -98,8 +98,8 @@ public final class ServerEventApplier {
                                 reservations.remove(vm);
                                 return live.withReservations(reservations);
                             });
-            case ServerSuspected(_, _, _, var number, var evidence) ->
-                    new Suspect(expectState(Live.class, state, event), number, evidence);
+            case ServerSuspected(_, _, _, var suspicionId, var evidence) ->
+                    new Suspect(expectState(Live.class, state, event), suspicionId, evidence);
             case SuspicionCleared _ -> expectState(Suspect.class, state, event).live();
             case FencingBegan fenced -> {
                 var live =
@@ -134,13 +134,13 @@ public final class ServerEventApplier {
                         fenced.failures(),
                         fenced.maintenance());
             }
-            case FailureCounted(_, var number) -> {
+            case FailureCounted(_, var failureId) -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.withFailures(registered.failures().withFailure(number));
+                yield registered.withFailures(registered.failures().withFailure(failureId));
             }
-            case FailureForgotten(_, var number) -> {
+            case FailureForgotten(_, var failureId) -> {
                 var registered = expectState(Registered.class, state, event);
-                yield registered.withFailures(registered.failures().withoutFailure(number));
+                yield registered.withFailures(registered.failures().withoutFailure(failureId));
             }
             case QuarantineBegan _ -> {
                 var registered = expectState(Registered.class, state, event);
